@@ -76,7 +76,7 @@ record ClusterWideTenants(
     }
 
     @Override
-    public String inUseMessage() {
+    public String inUseConditionMessage() {
         long count = locks.list(lock -> lock.getSpec().nodeSet() == null)
                 .map(lock -> lock.getMetadata().getNamespace())
                 .distinct()

@@ -68,7 +68,7 @@ record SingleNamespaceTenants(
     }
 
     @Override
-    public String inUseMessage() {
+    public String inUseConditionMessage() {
         List<String> names = locks.getSecondaryResources(set).stream()
                 .map(lock -> lock.getMetadata().getName())
                 .sorted()

@@ -131,7 +131,7 @@ final class ClusterNodeSetApplier {
         try {
             lastApplyResult = applyTo(resource(null, spec, specHash).get());
         } catch (KubernetesClientException e) {
-            log.warn("cannot apply the chart's clusterNodeSet; the operator tries again: " + reason(e));
+            log.warn("cannot apply the chart's clusterNodeSet; the operator tries again: " + apiServerErrorMessage(e));
         }
         return !Objects.equals(before, lastApplyResult);
     }
@@ -258,12 +258,12 @@ final class ClusterNodeSetApplier {
                 && !String.valueOf(e.getMessage()).contains(SCHEMA_MISMATCH_MESSAGE)) {
             throw e;
         }
-        String reason = reason(e);
+        String reason = apiServerErrorMessage(e);
         return reason.length() > MAX_REASON_CHARS ? reason.substring(0, MAX_REASON_CHARS) + '…' : reason;
     }
 
     /** Extracts the API server's error message, without the prefix that only names the object. */
-    private static String reason(KubernetesClientException e) {
+    private static String apiServerErrorMessage(KubernetesClientException e) {
         Status status = e.getStatus();
         if (status == null) {
             return String.valueOf(e.getMessage());

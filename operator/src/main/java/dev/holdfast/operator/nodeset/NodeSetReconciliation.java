@@ -144,11 +144,11 @@ final class NodeSetReconciliation {
                 found.nodes().stream().map(pending::withPendingReason).toList();
         NodeSetStatusBuilder status = new NodeSetStatusBuilder(set, bootstrap, withClusterIps(nodes));
         status.failureCausesByNode = found.failureCausesByNode();
-        boolean areKeepForKeysCopied = copyKeepForKeysToRestartedNodes(nodes, files.credentials());
+        boolean areKeysKeptAfterReleaseCopied = copyKeysKeptAfterReleaseToRestartedNodes(nodes, files.credentials());
         if (tenants.spansAllNamespaces()) {
-            takeOverStandbyQuarantineTimers(areKeepForKeysCopied);
+            takeOverStandbyQuarantineTimers(areKeysKeptAfterReleaseCopied);
         }
-        status.quorumExpectedAt = watchQuarantines(nodes, files.credentials());
+        status.quorumExpectedAt = watchQuarantinesAndEstimateQuorumTime(nodes, files.credentials());
         errors.runOrThrowIfTransient("Pod", () -> dependencies.nodeReplacement.syncReadinessGates(statefulSets, nodes));
         boolean isUpToDate = replaceOutdatedPod(files, statefulSets, inspection, status);
         status.spreadCondition = spreadPods(placement, statefulSets, isUpToDate, inspection);
@@ -172,10 +172,10 @@ final class NodeSetReconciliation {
         NodeSetStatusBuilder status = new NodeSetStatusBuilder(set, NodeBootstrap.progressOfExternalSet(set), nodes);
         status.failureCausesByNode = found.failureCausesByNode();
         if (!NodeSetNames.isDurable(set)) {
-            copyKeepForKeysToRestartedNodes(nodes, credentials);
+            copyKeysKeptAfterReleaseToRestartedNodes(nodes, credentials);
         }
         if (NodeSetNames.sharingClusterNames(set).isEmpty()) {
-            watchQuarantines(nodes, credentials);
+            watchQuarantinesAndEstimateQuorumTime(nodes, credentials);
         }
         status.rollingUpdatePlan =
                 local.map(it -> dependencies.localNodes.restartIfOutdated(it, credentials, nodes, errors));
@@ -255,7 +255,7 @@ final class NodeSetReconciliation {
      * Copies the keys that stay locked after their release ({@code keepFor}) to Redis nodes that have restarted.
      * Returns whether all nodes have them.
      */
-    private boolean copyKeepForKeysToRestartedNodes(List<Node> nodes, Credentials credentials) {
+    private boolean copyKeysKeptAfterReleaseToRestartedNodes(List<Node> nodes, Credentials credentials) {
         if (nodes.stream().filter(node -> node.state() != State.Unreachable).count() <= 1) {
             return nodes.size() == 1;
         }
@@ -271,12 +271,12 @@ final class NodeSetReconciliation {
     }
 
     /**
-     * Takes over the quarantine timers that this replica started as a standby. If {@link #copyKeepForKeysToRestartedNodes} has not
+     * Takes over the quarantine timers that this replica started as a standby. If {@link #copyKeysKeptAfterReleaseToRestartedNodes} has not
      * succeeded on all nodes, the timers restart instead, which leaves time to retry the copy before the quarantine
      * ends.
      */
-    private void takeOverStandbyQuarantineTimers(boolean areKeepForKeysCopied) {
-        if (areKeepForKeysCopied) {
+    private void takeOverStandbyQuarantineTimers(boolean areKeysKeptAfterReleaseCopied) {
+        if (areKeysKeptAfterReleaseCopied) {
             dependencies.standbyQuarantineWatch.handOverToReconciler(tenants.earlyQuarantineEndPolicies());
         } else {
             dependencies.standbyQuarantineWatch.stop();
@@ -287,7 +287,7 @@ final class NodeSetReconciliation {
      * Starts or continues the background monitoring of quarantined Redis nodes. Returns the time at which the node set
      * and all namespaces on it are expected to have a quorum again, or empty if none is waiting.
      */
-    private Optional<Instant> watchQuarantines(List<Node> nodes, Credentials credentials) {
+    private Optional<Instant> watchQuarantinesAndEstimateQuorumTime(List<Node> nodes, Credentials credentials) {
         Set<String> uids = new HashSet<>(tenants.logicalSetUidsWithNonVotingNodes());
         if (nodes.stream().anyMatch(node -> node.state() == State.Quarantined)) {
             uids.add(set.getMetadata().getUid());
@@ -343,7 +343,7 @@ final class NodeSetReconciliation {
     }
 
     private void writeStatus(NodeSetStatusBuilder status) {
-        status.inUseMessage = tenants.inUseMessage();
+        status.inUseConditionMessage = tenants.inUseConditionMessage();
         status.applyErrorMessage = describeApplyErrors();
         status.configuredCondition = dependencies.configuredCondition.apply(set);
         status.clusterAgreementCondition = dependencies.sharedSets.agreement(set);

@@ -44,7 +44,7 @@ final class NodeSetStatusBuilder {
     /**
      * The message of the {@code InUse} condition, which describes the locks that use the set. Empty if there are none.
      */
-    String inUseMessage = "";
+    String inUseConditionMessage = "";
 
     /** A message that lists the objects that the API server rejected. Empty if there are none. */
     String applyErrorMessage = "";
@@ -160,9 +160,9 @@ final class NodeSetStatusBuilder {
                 it -> conditions.set("ClustersAgree", it.doClustersAgree(), it.reason(), it.message()));
         conditions.set(
                 "InUse",
-                !inUseMessage.isEmpty(),
-                inUseMessage.isEmpty() ? "NoLock" : "Locks",
-                inUseMessage.isEmpty() ? "no lock uses it" : inUseMessage);
+                !inUseConditionMessage.isEmpty(),
+                inUseConditionMessage.isEmpty() ? "NoLock" : "Locks",
+                inUseConditionMessage.isEmpty() ? "no lock uses it" : inUseConditionMessage);
         capacityCondition.ifPresent(it -> it.addTo(conditions));
         configuredCondition.ifPresent(it -> it.addTo(conditions));
         return new RedisNodeSetStatus(

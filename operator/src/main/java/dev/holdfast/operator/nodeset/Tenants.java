@@ -70,7 +70,7 @@ public interface Tenants {
     Optional<CapacityCondition> capacityCondition();
 
     /** Returns a status message that describes the locks that use the set, or an empty string if there are none. */
-    String inUseMessage();
+    String inUseConditionMessage();
 
     /**
      * Returns false while the Redis user and keys of a deleted namespace are still to be removed. No event signals the
