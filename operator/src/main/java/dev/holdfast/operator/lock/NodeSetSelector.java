@@ -133,7 +133,7 @@ final class NodeSetSelector {
         return SharingRules.checkForMissingSharedSetReference(
                 lock,
                 sets,
-                set -> sharedSets.otherClusterNotes(set, lock.getMetadata().getName()));
+                set -> sharedSets.otherClusterLockDescriptions(set, lock.getMetadata().getName()));
     }
 
     /**
@@ -154,11 +154,11 @@ final class NodeSetSelector {
                         .filter(set -> clusterNameIfShared(Optional.of(set)).isPresent())
                         .toList();
         return shared.stream()
-                .flatMap(set -> SharingRules.checkOtherClustersKnowLockUsesOtherNodes(set, sharedSets.publishedNote(set, name)).stream())
+                .flatMap(set -> SharingRules.checkOtherClustersKnowLockUsesOtherNodes(set, sharedSets.publishedLockDescription(set, name)).stream())
                 .<NodeSetResolution>map(waiting -> waiting)
                 .findFirst()
                 .or(() -> SharingRules.checkForMissingSharedSetReference(
-                        lock, shared, set -> sharedSets.otherClusterNotes(set, name)))
+                        lock, shared, set -> sharedSets.otherClusterLockDescriptions(set, name)))
                 .or(() -> new SharedLockRecords(client)
                         .findNodeSetName(namespace, name)
                         .filter(former -> shared.stream()

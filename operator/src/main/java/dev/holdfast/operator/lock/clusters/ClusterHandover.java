@@ -157,7 +157,7 @@ public record ClusterHandover(HandOverRequest request, String reason, String mes
         }
         Stream<MoveRequest> others = sharedLock.sharing().others().stream()
                 .map(cluster -> ClusterLockReport.parse(
-                        sharedLock.lockNotesByOtherCluster().getOrDefault(cluster, "")))
+                        sharedLock.lockDescriptionsByOtherCluster().getOrDefault(cluster, "")))
                 .flatMap(note -> note instanceof ClusterLockReport.OnSharedSet onSharedSet
                         ? onSharedSet.handoverRequest().stream()
                         : Stream.empty());

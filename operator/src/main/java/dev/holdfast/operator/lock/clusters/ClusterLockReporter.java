@@ -43,7 +43,7 @@ public record ClusterLockReporter(
     }
 
     @Override
-    public Map<String, String> notesToPublish(RedisNodeSet set) {
+    public Map<String, String> lockDescriptionsToPublish(RedisNodeSet set) {
         String name = set.getMetadata().getName();
         Map<String, List<Pod>> podsByLock = new HashMap<>();
         podsInNamespace

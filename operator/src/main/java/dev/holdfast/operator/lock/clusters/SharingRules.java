@@ -193,7 +193,7 @@ public final class SharingRules {
         }
         Sharing sharing = sharedLock.orElseThrow().sharing();
         for (String cluster : sharing.others()) {
-            String note = sharedLock.orElseThrow().lockNotesByOtherCluster().get(cluster);
+            String note = sharedLock.orElseThrow().lockDescriptionsByOtherCluster().get(cluster);
             // A missing report blocks only until the set has a quorum. After that, it means that the other cluster was
             // added later, or that the Redis nodes lost its report with their data.
             if (note == null && !ready.hasQuorum()) {

@@ -20,7 +20,7 @@ final class LockObservations {
      * How long a pod still counts as a candidate after it was last seen. A pod briefly leaves the wait queue after a
      * hand-over.
      */
-    private static final Duration CANDIDATE_GRACE_PERIOD = Duration.ofSeconds(5);
+    private static final Duration CANDIDATE_RETENTION_AFTER_LAST_SEEN = Duration.ofSeconds(5);
 
     private final Map<String, Long> lastSeenNanosByPod = new HashMap<>();
     private Optional<ShownLease> lastLease = Optional.empty();
@@ -44,7 +44,7 @@ final class LockObservations {
                 .map(it -> new ActiveLease(it.holder().pod(), it.holder().token()));
         renewed.ifPresent(it -> lastSeenNanosByPod.put(it.holder(), nowNanos));
         census.waiters().forEach(waiter -> lastSeenNanosByPod.put(waiter, nowNanos));
-        lastSeenNanosByPod.values().removeIf(seen -> nowNanos - seen > CANDIDATE_GRACE_PERIOD.toNanos());
+        lastSeenNanosByPod.values().removeIf(seen -> nowNanos - seen > CANDIDATE_RETENTION_AFTER_LAST_SEEN.toNanos());
         pausingClusters = census.pausing();
         return new LockContenders(renewed, Set.copyOf(lastSeenNanosByPod.keySet()));
     }

@@ -12,8 +12,8 @@ import java.util.Set;
  *
  * @param localClusterExclusionReason why this cluster may not use the node set, if it may not
  * @param isPublishedToOtherClusters whether a quorum of nodes has registered this cluster under its name, and stored its description of the lock
- *     before {@code lockNotesByOtherCluster} were read
- * @param lockNotesByOtherCluster the latest description of the lock from each other cluster, however old, or an empty string if it has none. A
+ *     before {@code lockDescriptionsByOtherCluster} were read
+ * @param lockDescriptionsByOtherCluster the latest description of the lock from each other cluster, however old, or an empty string if it has none. A
  *     cluster that has never reported is absent
  * @param unresponsiveClusters the other clusters without a recent report
  * @param pausingClusters the clusters that were pausing the lock when a quorum of nodes last responded
@@ -24,7 +24,7 @@ public record SharedLock(
         Sharing sharing,
         Optional<ClusterAgreement> localClusterExclusionReason,
         boolean isPublishedToOtherClusters,
-        Map<String, String> lockNotesByOtherCluster,
+        Map<String, String> lockDescriptionsByOtherCluster,
         Set<String> unresponsiveClusters,
         Set<String> pausingClusters,
         boolean hasOwnOrOrphanedPauseMarker,

@@ -54,12 +54,12 @@ final class SharedSetWatch implements AutoCloseable {
      * appears here only if a quorum of Redis nodes had stored it before {@link #otherClusterReports} was read. So if
      * two clusters both wait until their description is in this map, at least one of them sees the other's.
      */
-    private volatile Map<String, String> publishedNotesByLock = Map.of();
+    private volatile Map<String, String> publishedDescriptionsByLock = Map.of();
 
     // The following fields are confined to the polling thread.
     private final Map<String, LockObservations> observationsByLock = new HashMap<>();
     private final Set<String> locksRecordedAsShared = new HashSet<>();
-    private Map<String, String> lastWrittenNotesByLock = Map.of();
+    private Map<String, String> lastWrittenDescriptionsByLock = Map.of();
     private boolean ownedClusterNameInLastPoll;
     private @Nullable ClusterBoard clusterReportExchange;
     private @Nullable OpenEngine openEngine;
@@ -105,7 +105,7 @@ final class SharedSetWatch implements AutoCloseable {
         return Optional.ofNullable(lockSnapshotsByName.get(lock));
     }
 
-    Stream<String> otherClusterNotes(String lock) {
+    Stream<String> otherClusterLockDescriptions(String lock) {
         return otherClusterReports.values().stream()
                 .flatMap(report -> Stream.ofNullable(report.notes().get(lock)));
     }
@@ -130,7 +130,7 @@ final class SharedSetWatch implements AutoCloseable {
                 // Poll faster until this cluster's lock descriptions are visible to the other clusters, because a new
                 // lock cannot be used before that.
                 Thread.sleep(
-                        publishedNotesByLock.keySet().containsAll(lastWrittenNotesByLock.keySet())
+                        publishedDescriptionsByLock.keySet().containsAll(lastWrittenDescriptionsByLock.keySet())
                                 ? POLL_INTERVAL
                                 : POLL_INTERVAL.dividedBy(10));
             }
@@ -174,14 +174,14 @@ final class SharedSetWatch implements AutoCloseable {
         Set<String> names = dependencies.locks.lockNamesOn(set);
         String replaces =
                 set.getMetadata().getAnnotations().getOrDefault(ClusterAgreement.REPLACES_CLUSTER_ANNOTATION, "");
-        Map<String, String> notes = dependencies.locks.notesToPublish(set);
-        Reading reading = clusterReportExchange.exchange(shared, notes, names, replaces.strip());
+        Map<String, String> lockDescriptions = dependencies.locks.lockDescriptionsToPublish(set);
+        Reading reading = clusterReportExchange.exchange(shared, lockDescriptions, names, replaces.strip());
         ensureEngineOpen(shared, login, reading.name());
         updateAgreement(ClusterAgreement.of(set, sharing, reading));
         Map<String, ClusterReport> others = new HashMap<>(reading.reports());
         others.remove(sharing.cluster());
         otherClusterReports = Map.copyOf(others);
-        updatePublishedNotes(set, notes, reading);
+        updatePublishedLockDescriptions(set, lockDescriptions, reading);
         observationsByLock.keySet().retainAll(names);
         Map<String, SharedLock> before = lockSnapshotsByName;
         lockSnapshotsByName = names.stream()
@@ -190,24 +190,24 @@ final class SharedSetWatch implements AutoCloseable {
                 .filter(name -> !find(name).equals(Optional.ofNullable(before.get(name))))
                 .forEach(name -> dependencies.locks.onLockChanged(
                         new ResourceID(name, set.getMetadata().getNamespace())));
-        recordSharedLocks(set, names);
+        createMissingSharedLockRecords(set, names);
     }
 
-    private void updatePublishedNotes(RedisNodeSet set, Map<String, String> notes, Reading reading) {
+    private void updatePublishedLockDescriptions(RedisNodeSet set, Map<String, String> lockDescriptions, Reading reading) {
         boolean ownsName = reading.name() instanceof Name.Own
                 && reading.servers().stream().flatMap(Optional::stream).count()
                         > reading.servers().size() / 2;
-        Set<String> before = publishedNotesByLock.keySet();
-        publishedNotesByLock = ownsName ? lastWrittenNotesByLock : Map.of();
-        lastWrittenNotesByLock = ownsName && ownedClusterNameInLastPoll ? notes : Map.of();
+        Set<String> before = publishedDescriptionsByLock.keySet();
+        publishedDescriptionsByLock = ownsName ? lastWrittenDescriptionsByLock : Map.of();
+        lastWrittenDescriptionsByLock = ownsName && ownedClusterNameInLastPoll ? lockDescriptions : Map.of();
         ownedClusterNameInLastPoll = ownsName;
-        publishedNotesByLock.keySet().stream()
+        publishedDescriptionsByLock.keySet().stream()
                 .filter(lock -> !before.contains(lock))
                 .forEach(lock -> dependencies.locks.onLockChanged(
                         new ResourceID(lock, set.getMetadata().getNamespace())));
     }
 
-    private void recordSharedLocks(RedisNodeSet set, Set<String> own) {
+    private void createMissingSharedLockRecords(RedisNodeSet set, Set<String> own) {
         Set<String> shared = new HashSet<>(own);
         otherClusterReports
                 .values()
@@ -221,8 +221,8 @@ final class SharedSetWatch implements AutoCloseable {
         });
     }
 
-    Optional<String> publishedNote(String lock) {
-        return Optional.ofNullable(publishedNotesByLock.get(lock));
+    Optional<String> publishedLockDescription(String lock) {
+        return Optional.ofNullable(publishedDescriptionsByLock.get(lock));
     }
 
     /**
@@ -262,7 +262,7 @@ final class SharedSetWatch implements AutoCloseable {
         return new SharedLock(
                 sharing,
                 Optional.of(agreement).filter(ClusterAgreement::excludesThisCluster),
-                dependencies.locks.sharedLockNames(publishedNotesByLock).contains(name),
+                dependencies.locks.sharedLockNames(publishedDescriptionsByLock).contains(name),
                 otherClusterReports.entrySet().stream()
                         .collect(Collectors.toUnmodifiableMap(
                                 Map.Entry::getKey,

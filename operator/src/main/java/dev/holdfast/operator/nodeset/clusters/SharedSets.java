@@ -59,13 +59,13 @@ public final class SharedSets implements AutoCloseable {
          * Returns a description of each lock in the set's namespace, by lock name. It is a short text that describes the
          * lock to the other clusters. It must not contain spaces.
          */
-        Map<String, String> notesToPublish(RedisNodeSet set);
+        Map<String, String> lockDescriptionsToPublish(RedisNodeSet set);
 
         /**
          * Given one cluster's published descriptions of its locks, by lock name, returns the names of those that use
          * the shared node set.
          */
-        Set<String> sharedLockNames(Map<String, String> notes);
+        Set<String> sharedLockNames(Map<String, String> lockDescriptions);
 
         /** Called when the result of {@link #findLock} for this lock has changed. */
         void onLockChanged(ResourceID lock);
@@ -152,16 +152,16 @@ public final class SharedSets implements AutoCloseable {
      * Returns the descriptions that other clusters have published in Redis for their lock of this name. In this
      * cluster, the lock may use a different node set.
      */
-    public Stream<String> otherClusterNotes(RedisNodeSet set, String lock) {
-        return watchOf(set).stream().flatMap(watch -> watch.otherClusterNotes(lock));
+    public Stream<String> otherClusterLockDescriptions(RedisNodeSet set, String lock) {
+        return watchOf(set).stream().flatMap(watch -> watch.otherClusterLockDescriptions(lock));
     }
 
     /**
      * Returns the description that this cluster has published for a lock. Empty unless the other clusters could
-     * already see it when {@link #otherClusterNotes} was last read from Redis.
+     * already see it when {@link #otherClusterLockDescriptions} was last read from Redis.
      */
-    public Optional<String> publishedNote(RedisNodeSet set, String lock) {
-        return watchOf(set).flatMap(watch -> watch.publishedNote(lock));
+    public Optional<String> publishedLockDescription(RedisNodeSet set, String lock) {
+        return watchOf(set).flatMap(watch -> watch.publishedLockDescription(lock));
     }
 
     private Optional<SharedSetWatch> watchOf(RedisNodeSet set) {
