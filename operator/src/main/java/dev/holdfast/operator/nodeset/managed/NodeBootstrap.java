@@ -109,7 +109,7 @@ public final class NodeBootstrap {
             return Progress.skipped(
                     "the operator restarted during the bootstrap; each Redis node votes after its quarantine");
         }
-        recordInProgress(set);
+        writeBootstrapInProgressStatus(set);
         Optional<String> failure = nodeClient.bootstrap(set, credentials);
         failure.ifPresentOrElse(
                 reason -> events.warning(
@@ -122,7 +122,7 @@ public final class NodeBootstrap {
      * Records in the status that the bootstrap has begun, with optimistic locking. If several processes try this, the
      * API server accepts only one. The others fail and read the set again.
      */
-    private void recordInProgress(RedisNodeSet read) {
+    private void writeBootstrapInProgressStatus(RedisNodeSet read) {
         StatusPatch.writeIfUnchanged(client, read, inProgressStatusFactory.apply(read));
     }
 

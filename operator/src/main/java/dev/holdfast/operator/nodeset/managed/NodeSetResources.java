@@ -229,7 +229,7 @@ public final class NodeSetResources {
         pod.setImagePullSecrets(spec.imagePullSecrets().stream()
                 .map(secret -> new LocalObjectReference(secret.name()))
                 .toList());
-        pod.getVolumes().getFirst().getProjected().setSources(projectFiles());
+        pod.getVolumes().getFirst().getProjected().setSources(volumeProjections());
         configureScheduling(pod);
         spread.applyTo(pod, names.setName(), spec.nodes());
         configureContainer(pod.getContainers().getFirst());
@@ -316,24 +316,24 @@ public final class NodeSetResources {
      * Returns the projected volume sources that Redis pods mount. They exclude the operator's password and the CA's
      * private key.
      */
-    private List<VolumeProjection> projectFiles() {
+    private List<VolumeProjection> volumeProjections() {
         List<VolumeProjection> sources = new ArrayList<>();
         sources.add(
                 !files.hasFunctions()
-                        ? projectFiles(names.nodeFilesSecretName(), RedisConfiguration.FILE_NAME, NodeFiles.ACL_FILE)
-                        : projectFiles(
+                        ? volumeProjections(names.nodeFilesSecretName(), RedisConfiguration.FILE_NAME, NodeFiles.ACL_FILE)
+                        : volumeProjections(
                                 names.nodeFilesSecretName(),
                                 RedisConfiguration.FILE_NAME,
                                 NodeFiles.ACL_FILE,
                                 NodeFiles.FUNCTIONS_FILE));
         if (files.hasCertificate()) {
-            sources.add(projectFiles(
+            sources.add(volumeProjections(
                     names.tlsSecretName(), NodeFiles.CA_FILE, NodeFiles.CERTIFICATE_FILE, NodeFiles.PRIVATE_KEY_FILE));
         }
         return sources;
     }
 
-    private static VolumeProjection projectFiles(String secret, String... files) {
+    private static VolumeProjection volumeProjections(String secret, String... files) {
         return new VolumeProjectionBuilder()
                 .withNewSecret()
                 .withName(secret)

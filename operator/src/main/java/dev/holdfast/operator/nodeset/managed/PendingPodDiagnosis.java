@@ -27,7 +27,7 @@ public record PendingPodDiagnosis(Collection<Pod> pods) {
         return pods.stream()
                 .filter(pod -> node.state() == State.Unreachable && isPendingPodOf(node, pod))
                 .findAny()
-                .map(pod -> new Node(node.name(), node.address(), node.state(), reason(pod), node.clusterIP()))
+                .map(pod -> new Node(node.name(), node.address(), node.state(), describeWhyPending(pod), node.clusterIP()))
                 .orElse(node);
     }
 
@@ -37,7 +37,7 @@ public record PendingPodDiagnosis(Collection<Pod> pods) {
                 && "Pending".equals(pod.getStatus().getPhase());
     }
 
-    private static String reason(Pod pod) {
+    private static String describeWhyPending(Pod pod) {
         return "its pod " + pod.getMetadata().getName() + " is Pending"
                 + schedulerMessage(pod)
                         .or(() -> kubeletMessage(pod))

@@ -35,7 +35,7 @@ final class PodPlatformSettings {
      * @param existing the existing StatefulSets of the set's nodes
      */
     static void applyTo(StatefulSet node, Collection<StatefulSet> existing) {
-        if (existing.stream().anyMatch(known -> isUnchangedLegacyNode(known, node))) {
+        if (existing.stream().anyMatch(known -> wouldRestartOnlyForPlatformSettings(known, node))) {
             return;
         }
         PodTemplateSpec template = node.getSpec().getTemplate();
@@ -55,7 +55,7 @@ final class PodPlatformSettings {
      * has no other change that would restart its pod. False if the cached object was truncated for its size, because
      * any part of its template may then be missing.
      */
-    private static boolean isUnchangedLegacyNode(StatefulSet known, StatefulSet wanted) {
+    private static boolean wouldRestartOnlyForPlatformSettings(StatefulSet known, StatefulSet wanted) {
         return known.getMetadata().getName().equals(wanted.getMetadata().getName())
                 && !TrimAnnotations.isTruncated(known)
                 && !known.getSpec().getTemplate().getMetadata().getLabels().containsKey(ISTIO_DATAPLANE_MODE_LABEL)
