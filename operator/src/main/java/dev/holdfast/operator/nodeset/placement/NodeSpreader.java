@@ -122,7 +122,7 @@ public final class NodeSpreader {
                         "Eviction",
                         () -> ignoreStaleCacheErrors(() -> move(placementAnalysis, nodes, node, moveHistory)));
             }
-        } else if (isPlacementStable(placementAnalysis) && moveHistory.isExpired(wallClock.instant())) {
+        } else if (areAllPodsScheduledWithNoMovePending(placementAnalysis) && moveHistory.isExpired(wallClock.instant())) {
             errors.applyAndRecordFailure(
                     "StatefulSet", () -> ignoreStaleCacheErrors(() -> writeMoveHistory(nodes.getFirst(), null)));
         }
@@ -139,7 +139,7 @@ public final class NodeSpreader {
                         && SpreadRule.of(it).separatesPods());
     }
 
-    private static boolean isPlacementStable(PlacementAnalysis placementAnalysis) {
+    private static boolean areAllPodsScheduledWithNoMovePending(PlacementAnalysis placementAnalysis) {
         return placementAnalysis.placement().unscheduledRedisNodes().isEmpty()
                 && placementAnalysis.moveDecision() instanceof MoveDecision.NoMove noMove
                 && noMove != MoveDecision.NoMove.PODS_NOT_READY;
