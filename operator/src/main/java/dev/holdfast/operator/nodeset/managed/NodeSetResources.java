@@ -107,7 +107,7 @@ public final class NodeSetResources {
                 set.getSpec(),
                 NodeSetNames.of(set),
                 new StartupFiles(
-                        files.restartFingerprint(),
+                        files.hashOfSettingsRequiringRestart(),
                         !files.functionsFileBase64().isEmpty(),
                         files.tls().isPresent()));
     }

@@ -73,7 +73,7 @@ public interface NodeClient {
      * so that the order of fencing tokens depends on wall clocks. External nodes are not counted, because every new
      * external set starts that way. Never blocks.
      */
-    default long clockBasedRecoveryCount() {
+    default long wallClockQuarantineEndCount() {
         return 0;
     }
 
@@ -147,8 +147,8 @@ public interface NodeClient {
         }
 
         @Override
-        public long clockBasedRecoveryCount() {
-            return delegate.clockBasedRecoveryCount();
+        public long wallClockQuarantineEndCount() {
+            return delegate.wallClockQuarantineEndCount();
         }
     }
 }

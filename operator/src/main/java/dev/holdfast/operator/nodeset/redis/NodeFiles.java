@@ -166,7 +166,7 @@ public record NodeFiles(String operatorPassword, List<NodeUser> users, String fu
      * Returns a hash of the operator's password and the server certificate, which a running Redis node cannot reload. A
      * change triggers a rolling update.
      */
-    public String restartFingerprint() {
+    public String hashOfSettingsRequiringRestart() {
         return NodeUser.hash(operatorPassword
                 + tls.map(files -> files.pemFiles().get(CERTIFICATE_FILE)).orElse(""));
     }
