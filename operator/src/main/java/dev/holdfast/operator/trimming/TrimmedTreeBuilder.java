@@ -90,7 +90,7 @@ final class TrimmedTreeBuilder implements JsonScanner.TokenHandler {
             resource = node;
             truncatedFields.clear();
         }
-        advance();
+        prepareForNextToken();
     }
 
     @Override
@@ -98,7 +98,7 @@ final class TrimmedTreeBuilder implements JsonScanner.TokenHandler {
         if (skipDepth > 0) {
             skipDepth--;
             if (skipDepth == 0) {
-                advance();
+                prepareForNextToken();
             }
             return;
         }
@@ -112,7 +112,7 @@ final class TrimmedTreeBuilder implements JsonScanner.TokenHandler {
         } else {
             dropItemIfRejected(ended.remainingBudgetBytes, ended.wasTruncated);
         }
-        advance();
+        prepareForNextToken();
     }
 
     @Override
@@ -144,7 +144,7 @@ final class TrimmedTreeBuilder implements JsonScanner.TokenHandler {
             onValue(NODE_FACTORY.textNode(prefix), size);
         } else {
             truncatedFields.add(topLevelField);
-            advance();
+            prepareForNextToken();
         }
     }
 
@@ -194,7 +194,7 @@ final class TrimmedTreeBuilder implements JsonScanner.TokenHandler {
             addToParent(value);
             dropItemIfRejected(remainingBudgetBytes, truncatedFields.contains(topLevelField));
         }
-        advance();
+        prepareForNextToken();
     }
 
     /**
@@ -242,7 +242,7 @@ final class TrimmedTreeBuilder implements JsonScanner.TokenHandler {
     }
 
     /** Prepares for the next field name, array item or document. */
-    private void advance() {
+    private void prepareForNextToken() {
         fieldName = null;
         nextShape = openContainers.isEmpty()
                 ? documentShape
