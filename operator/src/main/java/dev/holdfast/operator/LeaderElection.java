@@ -297,7 +297,7 @@ final class LeaderElection implements AutoCloseable {
                 InterimReconciler interimReconciler = new InterimReconciler(
                         this::readLease, identity, loops::newEndpointSync, loops::areHolderRoutingCachesCurrent);
                 Poller standby = new Poller("standby-watch", STANDBY_POLL_INTERVAL, () -> {
-                    loops.watchTracker.logStale();
+                    loops.watchTracker.logStaleWatches();
                     if (!won.get()) {
                         loops.timeQuarantinesIfLeaderMayBeDown(interimReconciler.mayLeaderBeDown());
                     } else if (leading
@@ -387,7 +387,7 @@ final class LeaderElection implements AutoCloseable {
         long began = System.nanoTime();
         loops.watchTracker.pingAll();
         while (!lost.get() && !closed && !wasEtcdRestored) {
-            if (loops.watchTracker.haveCaughtUpWith(began)) {
+            if (loops.watchTracker.haveDeliveredEventsUpTo(began)) {
                 return true;
             }
             if (System.nanoTime() - began > STALE_LEASE_AGE.toNanos()) {

@@ -255,7 +255,7 @@ final class ReconcileLoops implements AutoCloseable {
      * writes nothing.
      */
     boolean areHolderRoutingCachesCurrent() {
-        return areCachesFilled && !isClosed.get() && watchTracker.areRoutingWatchesCurrent();
+        return areCachesFilled && !isClosed.get() && watchTracker.areHolderRoutingWatchesCurrent();
     }
 
     private boolean awaitHolderRoutingCaches() {

@@ -20,7 +20,7 @@ final class IdleTimeout {
      */
     private static final Duration MAX_TICK_INTERVAL = Duration.ofSeconds(2);
 
-    private static final int MAX_IDLE_TICKS = 6;
+    private static final int IDLE_TICKS_UNTIL_TIMEOUT = 6;
 
     private final AtomicInteger idleTicks = new AtomicInteger();
     private final CountDownLatch stopped = new CountDownLatch(1);
@@ -29,7 +29,7 @@ final class IdleTimeout {
         Thread.ofVirtual().name("idle-timeout").start(() -> {
             try {
                 while (!stopped.await(nextTickDelayNanos(), TimeUnit.NANOSECONDS)) {
-                    if (idleTicks.incrementAndGet() < MAX_IDLE_TICKS) {
+                    if (idleTicks.incrementAndGet() < IDLE_TICKS_UNTIL_TIMEOUT) {
                         onTick.run();
                     } else if (stop()) {
                         onTimeout.accept(new HttpTimeoutException("the API server has gone silent on this connection"));

@@ -31,7 +31,7 @@ public final class WatchTracker {
      * How long pongs are ignored after a watch has reconnected. The watch first replays the events that it has missed,
      * and a pong could overtake them.
      */
-    static final Duration CATCH_UP_PERIOD = Duration.ofSeconds(1);
+    static final Duration EVENT_REPLAY_PERIOD_AFTER_RECONNECT = Duration.ofSeconds(1);
 
     /**
      * Matches the watches that are needed to route traffic to the holders. A broken watch of any other kind must not
@@ -55,7 +55,7 @@ public final class WatchTracker {
         private final BooleanSupplier isOpen;
         private final Runnable ping;
         private long eventsDeliveredUpToNanos = nowNanos();
-        private long catchUpEndNanos = eventsDeliveredUpToNanos;
+        private long eventReplayEndNanos = eventsDeliveredUpToNanos;
 
         private TrackedWatch(String path, BooleanSupplier isOpen, Runnable ping) {
             this.path = path;
@@ -70,7 +70,7 @@ public final class WatchTracker {
         /** Records that the watch has delivered all events that the API server had sent by this time. */
         void confirmDeliveredUpTo(long timeNanos) {
             synchronized (WatchTracker.this) {
-                if (timeNanos - catchUpEndNanos >= 0 && timeNanos - eventsDeliveredUpToNanos > 0) {
+                if (timeNanos - eventReplayEndNanos >= 0 && timeNanos - eventsDeliveredUpToNanos > 0) {
                     outageCount += isStale() ? 1 : 0;
                     eventsDeliveredUpToNanos = timeNanos;
                 }
@@ -95,7 +95,7 @@ public final class WatchTracker {
         if (resumed.isPresent()) {
             watches.remove(resumed.get());
             watch.eventsDeliveredUpToNanos = resumed.get().eventsDeliveredUpToNanos;
-            watch.catchUpEndNanos += CATCH_UP_PERIOD.toNanos();
+            watch.eventReplayEndNanos += EVENT_REPLAY_PERIOD_AFTER_RECONNECT.toNanos();
         }
         watches.add(watch);
         return watch;
@@ -120,7 +120,7 @@ public final class WatchTracker {
     }
 
     /** Like {@link #areCurrent}, but only for the watches that are needed to route traffic to the holders. */
-    public synchronized boolean areRoutingWatchesCurrent() {
+    public synchronized boolean areHolderRoutingWatchesCurrent() {
         return staleWatches()
                 .noneMatch(it -> HOLDER_ROUTING_WATCH_PATHS.matcher(it.path).matches());
     }
@@ -129,8 +129,8 @@ public final class WatchTracker {
      * Whether all watches have delivered their events up to this time. A stale watch is ignored, unless it is needed to
      * route traffic to the lock holders.
      */
-    public synchronized boolean haveCaughtUpWith(long timeNanos) {
-        return areRoutingWatchesCurrent()
+    public synchronized boolean haveDeliveredEventsUpTo(long timeNanos) {
+        return areHolderRoutingWatchesCurrent()
                 && watches.stream().allMatch(it -> it.eventsDeliveredUpToNanos - timeNanos >= 0 || it.isStale());
     }
 
@@ -139,14 +139,14 @@ public final class WatchTracker {
     }
 
     /** Logs the paths of the stale watches, if they have changed since the last call. */
-    public synchronized void logStale() {
+    public synchronized void logStaleWatches() {
         List<String> paths =
                 staleWatches().map(it -> it.path).distinct().sorted().toList();
         if (!paths.isEmpty() && !paths.equals(lastLoggedStalePaths)) {
             log.atWarn()
                     .addKeyValue("paths", String.join(",", paths))
                     .log("these watches do not respond, so this replica "
-                            + (areRoutingWatchesCurrent() ? "only shows and routes to the holders" : "changes nothing")
+                            + (areHolderRoutingWatchesCurrent() ? "only shows and routes to the holders" : "changes nothing")
                             + "; check the API server's log, and the operator's rights");
         }
         lastLoggedStalePaths = paths;

@@ -68,8 +68,8 @@ class WatchTrackerTest {
         pass(1);
         pods.confirmDeliveredUpTo(pinged);
 
-        assertThat(watchTracker.haveCaughtUpWith(pinged)).isTrue();
-        assertThat(watchTracker.haveCaughtUpWith(now)).isFalse();
+        assertThat(watchTracker.haveDeliveredEventsUpTo(pinged)).isTrue();
+        assertThat(watchTracker.haveDeliveredEventsUpTo(now)).isFalse();
     }
 
     @ParameterizedTest
@@ -102,7 +102,7 @@ class WatchTrackerTest {
         pods.confirmDeliveredUpTo(now);
 
         assertThat(watchTracker.areCurrent()).isFalse();
-        assertThat(watchTracker.areRoutingWatchesCurrent()).isEqualTo(canRoute);
-        assertThat(watchTracker.haveCaughtUpWith(now)).isEqualTo(canRoute);
+        assertThat(watchTracker.areHolderRoutingWatchesCurrent()).isEqualTo(canRoute);
+        assertThat(watchTracker.haveDeliveredEventsUpTo(now)).isEqualTo(canRoute);
     }
 }
