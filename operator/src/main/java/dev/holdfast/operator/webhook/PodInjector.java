@@ -88,7 +88,7 @@ final class PodInjector {
             }
             Optional<String> unknown = UnknownValues.describeUnknownValue(found.get());
             if (unknown.isPresent()) {
-                throw PodRejections.unknownValue(pod, "DistributedLock", name, unknown.get());
+                throw PodRejections.unsupportedSpecValue(pod, "DistributedLock", name, unknown.get());
             }
             RequestedLock lock = RequestedLock.of(name, found.get());
             Optional<Secret> configuration = lookup.find(Secret.class, namespace, PodContract.lockObject(name));
@@ -109,7 +109,7 @@ final class PodInjector {
                 }
                 unknown = UnknownValues.describeUnknownValue(nodeSet.get());
                 if (unknown.isPresent()) {
-                    throw PodRejections.unknownValue(pod, "RedisNodeSet", lock.nodeSet(), unknown.get());
+                    throw PodRejections.unsupportedSpecValue(pod, "RedisNodeSet", lock.nodeSet(), unknown.get());
                 }
                 if (!NodeSetNames.sharingClusterNames(nodeSet.get()).isEmpty()) {
                     PodRejections.checkSharedLockSecretNotRestored(found.get(), nodeSet.get(), configuration);
@@ -149,10 +149,10 @@ final class PodInjector {
             ResourceRequirements resources = SidecarResources.of(pod, configured, ranges);
             sidecar.setResources(resources);
             if (isAuto) {
-                sidecar = AutoCpuRequest.markAsAutomatic(pod, sidecar);
+                sidecar = AutoCpuRequest.withAutoCpuRequestMarkerEnvVar(pod, sidecar);
             }
             if (start == Start.WhenHeld && settings.addsWaitContainer()) {
-                sidecar = WaitContainer.withMayStartVariable(sidecar);
+                sidecar = WaitContainer.withStartGateAnnotationAsEnvVar(sidecar);
                 wait = Optional.of(WaitContainer.of(
                         sidecar, ports, SidecarResources.forWaitContainer(pod.getSpec(), resources, ranges)));
             }
@@ -167,10 +167,10 @@ final class PodInjector {
         if (waits) {
             volumes.add(WaitContainer.startGateVolume());
         }
-        present.flatMap(SidecarVolumes::legacyStateVolume).ifPresent(volumes::add);
+        present.flatMap(SidecarVolumes::legacyLeaseStateVolume).ifPresent(volumes::add);
         Optional<StopOnLoss> stop = StopOnLoss.of(pod, ports);
         if (stop.isPresent()) {
-            sidecar = stop.get().withStopTimeVariable(sidecar);
+            sidecar = stop.get().withContainerStopDurationEnvVar(sidecar);
             patch.addAll(stop.get().buildPatch());
         }
         patch.addAll(new EnvVarInjector(ports, new ProxyBypass(lookup, namespace)).buildPatch(pod.getSpec()));

@@ -41,7 +41,7 @@ final class PodRejections {
      * The owner kinds for which a rejection message suggests {@code kubectl rollout restart}. Their controllers back
      * off after each rejected pod, but retry at once after that command.
      */
-    private static final List<String> RESTARTABLE_OWNER_KINDS = List.of("ReplicaSet", "StatefulSet", "DaemonSet");
+    private static final List<String> OWNER_KINDS_SUPPORTING_ROLLOUT_RESTART = List.of("ReplicaSet", "StatefulSet", "DaemonSet");
 
     private PodRejections() {}
 
@@ -272,7 +272,7 @@ final class PodRejections {
      * Creates the rejection for a lock or node set with a value that this operator version does not know. The pod would
      * otherwise start with settings that differ from its lock's.
      */
-    static PodRejectedException unknownValue(Pod pod, String kind, String name, String problem) {
+    static PodRejectedException unsupportedSpecValue(Pod pod, String kind, String name, String problem) {
         return new PodRejectedException(Reason.UNKNOWN_VALUE, kind + " \"" + name + "\": " + problem + retryHint(pod));
     }
 
@@ -289,7 +289,7 @@ final class PodRejections {
     }
 
     private static String retryHint(Pod pod) {
-        return RESTARTABLE_OWNER_KINDS.stream()
+        return OWNER_KINDS_SUPPORTING_ROLLOUT_RESTART.stream()
                 .filter(kind ->
                         pod.getMetadata().getOwnerReferences().stream().anyMatch(owner -> kind.equals(owner.getKind())))
                 .map(kind ->

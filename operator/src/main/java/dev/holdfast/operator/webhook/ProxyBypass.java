@@ -78,7 +78,7 @@ final class ProxyBypass {
         for (String list : ProxyVariableSource.NO_PROXY_VARIABLES) {
             // Create a list only if all envFrom sources were readable. An unreadable one may define a list, which a new
             // one would override.
-            if (knowsAll && !isSet(list, known) && hasProxyVariableInSameCase(list, known)) {
+            if (knowsAll && !isSet(list, known) && hasProxyVariableInSameLetterCase(list, known)) {
                 // Programs read only one of NO_PROXY and no_proxy. If the other one is set, the new variable copies it,
                 // so that its entries are not lost. That one already includes 127.0.0.1.
                 String value = ProxyVariableSource.NO_PROXY_VARIABLES.stream()
@@ -96,7 +96,7 @@ final class ProxyBypass {
         return known.getOrDefault(name, ValueKind.EMPTY) != ValueKind.EMPTY;
     }
 
-    private static boolean hasProxyVariableInSameCase(String list, Map<String, ValueKind> known) {
+    private static boolean hasProxyVariableInSameLetterCase(String list, Map<String, ValueKind> known) {
         return ProxyVariableSource.PROXY_VARIABLES.stream()
                 .anyMatch(proxy -> isSet(proxy, known) && proxy.endsWith("proxy") == list.endsWith("proxy"));
     }

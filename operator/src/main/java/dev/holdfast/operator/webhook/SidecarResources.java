@@ -133,7 +133,7 @@ final class SidecarResources {
                 .or(() -> resource.requestIn(chartResources)
                         .or(() -> limitFromAnnotation.map(AnnotatedAmount::amount))
                         .or(() -> limitRangeConstraints.maxRatioThousandths().map(_ -> resource.fallbackLimit))
-                        .map(amount -> Math.min(amount, new PodLevelResources(pod, resource).headroom())));
+                        .map(amount -> Math.min(amount, new PodLevelResources(pod, resource).remainingRequestBudgetForSidecars())));
         if (wanted.isEmpty()) {
             return;
         }
@@ -217,7 +217,7 @@ final class SidecarResources {
             Pod pod, ResourceRequirements chartResources, ResourceRequirements chosen, List<LimitRange> ranges) {
         List<String> warnings = new ArrayList<>();
         for (ComputeResource resource : ComputeResource.values()) {
-            long room = new PodLevelResources(pod.getSpec(), resource).headroom();
+            long room = new PodLevelResources(pod.getSpec(), resource).remainingRequestBudgetForSidecars();
             long usual = Math.min(
                     resource.requestIn(chartResources).orElse(0L),
                     resource.limitIn(chosen).orElse(ComputeResource.UNLIMITED));

@@ -52,7 +52,7 @@ final class SidecarVolumes {
         sources.add(podLabelsProjection());
         locks.stream().filter(lock -> !lock.isMutex()).forEach(lock -> sources.add(resignAnnotationProjection(lock)));
         if (start == Start.WhenHeld) {
-            sources.add(whenHeldMarkerProjection());
+            sources.add(startWhenHeldMarkerFileProjection());
         }
         return List.of(
                 volume(PodContract.SIDECAR, sources),
@@ -65,7 +65,7 @@ final class SidecarVolumes {
      * Returns the volume in which a sidecar from an older webhook version saves its leases, if this sidecar mounts it.
      * A copy of such a pod still needs the volume.
      */
-    static Optional<Volume> legacyStateVolume(Container sidecar) {
+    static Optional<Volume> legacyLeaseStateVolume(Container sidecar) {
         return sidecar.getVolumeMounts().stream()
                 .filter(mount -> "/var/run/holdfast".equals(mount.getMountPath()))
                 .findAny()
@@ -179,7 +179,7 @@ final class SidecarVolumes {
      * debug} may lose its annotations and its sidecar, but keeps its volumes. The admission policy
      * {@code holdfast-pod-mistakes} uses this entry to reject such a copy.
      */
-    private static VolumeProjection whenHeldMarkerProjection() {
+    private static VolumeProjection startWhenHeldMarkerFileProjection() {
         return new VolumeProjectionBuilder()
                 .withNewDownwardAPI()
                 .addNewItem()

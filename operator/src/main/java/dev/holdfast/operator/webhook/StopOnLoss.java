@@ -119,7 +119,7 @@ final class StopOnLoss {
                     + " which Jobs and single pods allow");
         }
         if (existingSidecarIndex().isPresent()
-                && existingStopTimeVariableIndex().isEmpty()) {
+                && existingStopDurationEnvVarIndex().isEmpty()) {
             return Optional.of(
                     "the pod is a copy of one without that annotation; remove the init container \"holdfast\" from the copy");
         }
@@ -144,7 +144,7 @@ final class StopOnLoss {
     private Optional<String> findIncompatibilityIn(Container container) {
         if (container.getLivenessProbe() != null
                 && !livenessProbe.equals(container.getLivenessProbe())
-                && !(existingStopTimeVariableIndex().isPresent()
+                && !(existingStopDurationEnvVarIndex().isPresent()
                         && IstioCompatibility.isRewrittenProbe(livenessProbe, container))) {
             return Optional.of(
                     "a livenessProbe, and Holdfast needs that place for its own; use appHealth of the lock instead");
@@ -168,7 +168,7 @@ final class StopOnLoss {
      * still valid.
      */
     private Optional<String> findIncompatibilityIn(RequestedLock lock) {
-        Duration needed = Duration.ofSeconds(2 * maxStopSeconds());
+        Duration needed = Duration.ofSeconds(2 * maxSecondsToStopContainers());
         String field = isShorter(lock.spec().leaseDuration(), needed)
                 ? "leaseDuration"
                 : isShorter(lock.spec().maxHold(), needed) ? "maxHold" : "";
@@ -177,10 +177,10 @@ final class StopOnLoss {
         }
         String otherwise = gracePeriodSeconds() > MIN_TERMINATION_GRACE_SECONDS
                 ? ", or lower the pod's terminationGracePeriodSeconds from " + gracePeriodSeconds() + " (with "
-                        + MIN_TERMINATION_GRACE_SECONDS + ", " + 2 * maxStopSeconds(MIN_TERMINATION_GRACE_SECONDS)
+                        + MIN_TERMINATION_GRACE_SECONDS + ", " + 2 * maxSecondsToStopContainers(MIN_TERMINATION_GRACE_SECONDS)
                         + "s is enough)"
                 : "";
-        return Optional.of("the kubelet needs up to " + maxStopSeconds() + "s to end this pod, and lock \""
+        return Optional.of("the kubelet needs up to " + maxSecondsToStopContainers() + "s to end this pod, and lock \""
                 + lock.name() + "\" could move sooner; set its " + field + " to at least " + needed.toSeconds() + 's'
                 + otherwise);
     }
@@ -190,15 +190,15 @@ final class StopOnLoss {
     }
 
     /** Returns how long the containers may keep running after their last successful probe. */
-    private long maxStopSeconds() {
-        return maxStopSeconds(Math.min(gracePeriodSeconds(), MAX_TERMINATION_GRACE_SECONDS));
+    private long maxSecondsToStopContainers() {
+        return maxSecondsToStopContainers(Math.min(gracePeriodSeconds(), MAX_TERMINATION_GRACE_SECONDS));
     }
 
     /**
      * Returns the worst-case stop time for a grace period. The kubelet may stop the containers one after another, and
      * takes a second to notice each exit.
      */
-    private long maxStopSeconds(long gracePeriodSeconds) {
+    private long maxSecondsToStopContainers(long gracePeriodSeconds) {
         return MAX_PROBE_FAILURE_DETECTION_SECONDS
                 + pod.getContainers().stream()
                         .mapToLong(container ->
@@ -220,9 +220,9 @@ final class StopOnLoss {
      * Returns the sidecar with an environment variable that says how long stopping the pod's containers can take. The
      * sidecar passes their liveness probes only while its locks remain valid for at least that long.
      */
-    Container withStopTimeVariable(Container sidecar) {
+    Container withContainerStopDurationEnvVar(Container sidecar) {
         return new ContainerBuilder(sidecar)
-                .addToEnv(new EnvVar(SidecarVariables.STOP_WITHIN, maxStopSeconds() + "s", null))
+                .addToEnv(new EnvVar(SidecarVariables.STOP_WITHIN, maxSecondsToStopContainers() + "s", null))
                 .build();
     }
 
@@ -237,9 +237,9 @@ final class StopOnLoss {
                 patch.add(new PatchOperation("/spec/containers/" + i + "/livenessProbe", livenessProbe));
             }
         }
-        existingStopTimeVariableIndex().ifPresent(variable -> {
+        existingStopDurationEnvVarIndex().ifPresent(variable -> {
             int sidecar = existingSidecarIndex().orElseThrow();
-            String time = maxStopSeconds() + "s";
+            String time = maxSecondsToStopContainers() + "s";
             if (!time.equals(existingSidecarEnv().get(variable).getValue())) {
                 patch.add(new PatchOperation("/spec/initContainers/" + sidecar + "/env/" + variable + "/value", time));
             }
@@ -259,7 +259,7 @@ final class StopOnLoss {
         return index.isPresent() ? pod.getInitContainers().get(index.getAsInt()).getEnv() : List.of();
     }
 
-    private OptionalInt existingStopTimeVariableIndex() {
+    private OptionalInt existingStopDurationEnvVarIndex() {
         List<EnvVar> environment = existingSidecarEnv();
         return IntStream.range(0, environment.size())
                 .filter(i ->

@@ -69,8 +69,8 @@ final class WaitContainer {
      * Returns the sidecar with a variable that holds the {@code holdfast.dev/may-start} value that the kubelet saw when
      * it started the sidecar.
      */
-    static Container withMayStartVariable(Container sidecar) {
-        return new ContainerBuilder(sidecar).addToEnv(mayStartVariable()).build();
+    static Container withStartGateAnnotationAsEnvVar(Container sidecar) {
+        return new ContainerBuilder(sidecar).addToEnv(envVarFromStartGateAnnotation()).build();
     }
 
     /**
@@ -110,7 +110,7 @@ final class WaitContainer {
             List<VolumeMount> mounts = containers.get(i).getVolumeMounts();
             if (mounts.stream().noneMatch(mount -> START_GATE_VOLUME.equals(mount.getName()))) {
                 String path = "/spec/containers/" + i;
-                patch.add(new PatchOperation(path + "/env/0", mayStartVariable()));
+                patch.add(new PatchOperation(path + "/env/0", envVarFromStartGateAnnotation()));
                 patch.add(
                         mounts.isEmpty()
                                 ? new PatchOperation(path + "/volumeMounts", List.of(startGateMount()))
@@ -120,7 +120,7 @@ final class WaitContainer {
         return patch;
     }
 
-    private static EnvVar mayStartVariable() {
+    private static EnvVar envVarFromStartGateAnnotation() {
         return new EnvVarBuilder()
                 .withName(SidecarVariables.MAY_START)
                 .withNewValueFrom()

@@ -82,7 +82,7 @@ class PodInjectorTest {
         assertThat(decideAboutPodsOf(version)).containsOnly(new Skip(Skip.Reason.ALREADY_INJECTED));
 
         Pod copy = version.list(Pod.class).getFirst();
-        assertThat(SidecarContainer.findIn(copy.getSpec()).flatMap(SidecarVolumes::legacyStateVolume))
+        assertThat(SidecarContainer.findIn(copy.getSpec()).flatMap(SidecarVolumes::legacyLeaseStateVolume))
                 .hasValueSatisfying(
                         volume -> assertThat(copy.getSpec().getVolumes()).contains(volume));
     }
