@@ -64,7 +64,7 @@ final class Attempt {
     private boolean wasPreviousReleaseUngraceful;
 
     private boolean isOutcomeDecided;
-    private boolean isRecheckScheduled;
+    private boolean isOutcomeRecheckScheduled;
     private @Nullable Lease acquiredLease;
 
     /**
@@ -214,7 +214,7 @@ final class Attempt {
                 acquiredLease = acquired;
                 onAcquired.accept(acquired, wasPreviousReleaseUngraceful);
             } else {
-                releaseAndRefuse(invalidQuorumResult(now), now);
+                releaseAndRefuse(refusalForSlowOrReplacedQuorum(now), now);
             }
             return;
         }
@@ -226,11 +226,11 @@ final class Attempt {
         boolean isReasonKnown = votesCast >= quorum || votesCast + pending < quorum;
         if ((possible < quorum && isReasonKnown) || (votesCast >= quorum && isVoteSplit(possible))) {
             releaseAndRefuse(determineRefusal(votesCast, now), now);
-        } else if (votesCast >= quorum && nodesHeldByOthersCount > 0 && !isRecheckScheduled) {
+        } else if (votesCast >= quorum && nodesHeldByOthersCount > 0 && !isOutcomeRecheckScheduled) {
             // Check again on a timer, because a node that has just frozen sends no reply that would trigger a check.
-            isRecheckScheduled = true;
+            isOutcomeRecheckScheduled = true;
             engine.schedule(CongestionMonitor.UNRESPONSIVE_TIMEOUT_NANOS / 2, () -> {
-                isRecheckScheduled = false;
+                isOutcomeRecheckScheduled = false;
                 checkOutcomeIfUndecided(engine.now());
             });
         }
@@ -253,7 +253,7 @@ final class Attempt {
      * servers was replaced. The result is {@code NoQuorum}, not {@code HeldByAnother}: no other process holds the lock,
      * so the caller must not assume that another one does the work.
      */
-    private Acquisition invalidQuorumResult(Tick now) {
+    private Acquisition refusalForSlowOrReplacedQuorum(Tick now) {
         String reason = claim.sawReplacedServer()
                 ? "a server of this quorum was replaced"
                 : "the quorum took " + now.mostSince(startedAt) / 1_000_000 + " ms, which is too long for this lease";

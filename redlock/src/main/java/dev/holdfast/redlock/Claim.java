@@ -46,7 +46,7 @@ final class Claim {
     private long keepForMillis;
 
     /** The wall time at which {@code keepFor} ends. */
-    private long keptUntilWallMillis;
+    private long keepForEndWallMillis;
 
     private volatile long minSuccessorReservationMillis;
 
@@ -120,7 +120,7 @@ final class Claim {
 
     /** Tracks, from the reply to an acquisition, commit or renewal, whether the node will need a release. */
     void onWriteReply(int node, Tick sent, Reply reply) {
-        if (reply instanceof Reply.Unreachable && engine.hasSentSince(node, sent)) {
+        if (reply instanceof Reply.Unreachable && engine.mayHaveSentRequestSince(node, sent)) {
             nodesWithUnansweredRequest.set(node);
             nodesThatMayNeedRelease.set(node);
         } else if (reply instanceof Reply.Granted || reply instanceof Reply.Done || reply.equals(Reply.NoVote.STORED)) {
@@ -170,7 +170,7 @@ final class Claim {
     private boolean cancelVotesOfReplacedServers(Voter voter, @Nullable Acknowledgement[] all, Tick now) {
         boolean cancels = false;
         for (int node = 0; node < all.length; node++) {
-            if (invalidatesVoteOf(voter, voterIfUnexpired(all[node], now))) {
+            if (doesWitnessReportServerReplaced(voter, voterIfUnexpired(all[node], now))) {
                 all[node] = new Acknowledgement(now, 0, null);
                 cancels = true;
             }
@@ -179,7 +179,7 @@ final class Claim {
     }
 
     private boolean isReplaced(Voter voter, @Nullable Acknowledgement[] all, Tick now) {
-        return Arrays.stream(all).anyMatch(other -> invalidatesVoteOf(voterIfUnexpired(other, now), voter));
+        return Arrays.stream(all).anyMatch(other -> doesWitnessReportServerReplaced(voterIfUnexpired(other, now), voter));
     }
 
     /**
@@ -187,7 +187,7 @@ final class Claim {
      * index. There is one exception: if the witness lists an older server and has itself been replaced, its list is
      * merely outdated.
      */
-    private boolean invalidatesVoteOf(@Nullable Voter witness, @Nullable Voter server) {
+    private boolean doesWitnessReportServerReplaced(@Nullable Voter witness, @Nullable Voter server) {
         if (witness == null || server == null || witness.place() == server.place()) {
             return false;
         }
@@ -246,7 +246,7 @@ final class Claim {
     }
 
     private long remainingValidityNanos(@Nullable Acknowledgement of, Tick now) {
-        return of == null ? Long.MIN_VALUE : of.validityNanos() - engine.rules.holderElapsedNanos(of.sentAt(), now);
+        return of == null ? Long.MIN_VALUE : of.validityNanos() - engine.rules.elapsedNanosOnHoldersFastestClock(of.sentAt(), now);
     }
 
     /**
@@ -260,7 +260,7 @@ final class Claim {
     /** Sets {@code keepFor}: after {@link #release}, the nodes refuse the lock for this long. */
     void setKeepFor(long millis) {
         keepForMillis = millis;
-        keptUntilWallMillis = engine.environment.wallMicros() / 1000 + millis;
+        keepForEndWallMillis = engine.environment.wallMicros() / 1000 + millis;
     }
 
     /**
@@ -315,11 +315,11 @@ final class Claim {
         }
 
         Request firstRequest() {
-            return requestForElapsedNanos(0);
+            return releaseRequestAfterElapsedNanos(0);
         }
 
         Request retryRequest() {
-            return requestForElapsedNanos(engine.now().leastSince(startedAt));
+            return releaseRequestAfterElapsedNanos(engine.now().leastSince(startedAt));
         }
 
         /**
@@ -327,10 +327,10 @@ final class Claim {
          * subtracted from {@code keepFor}, so that a retry does not extend it. After one lease duration, the request no
          * longer reserves the lock for the successor, who may be gone.
          */
-        private Request requestForElapsedNanos(long nanos) {
+        private Request releaseRequestAfterElapsedNanos(long nanos) {
             long keepFor = keepForMillis - nanos / 1_000_000;
             if (keepFor > 0) {
-                return new Request.Keep(slotName, attemptId, keptUntilWallMillis, keepFor, token);
+                return new Request.Keep(slotName, attemptId, keepForEndWallMillis, keepFor, token);
             }
             String next = nanos < timing.lease() ? successor : "";
             long reserve = next.isEmpty()

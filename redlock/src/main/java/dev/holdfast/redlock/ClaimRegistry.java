@@ -27,7 +27,7 @@ final class ClaimRegistry {
      * The text in a waiter's id which shows that its application is actively requesting the lock. It comes directly
      * before the holder name, in a part of the id that older versions do not parse.
      */
-    private static final String REQUESTING_WAITER_MARKER = ".asking@";
+    private static final String WAITER_ID_ACTIVE_REQUEST_MARKER = ".asking@";
 
     /** This process's holder name, which other processes see on the nodes. */
     final String holderName;
@@ -43,7 +43,7 @@ final class ClaimRegistry {
     private volatile Optional<EngineLeaseStore> leaseStore = Optional.empty();
 
     // Only engine tasks use the fields below.
-    private final Set<String> unreleasedAttempts = new HashSet<>();
+    private final Set<String> unreleasedAttemptIds = new HashSet<>();
     /**
      * The ids of recent attempts that were released as not graceful ({@link Departure#VANISHED}). If a node has missed
      * such a release, the repeated release must also be marked as not graceful, so that the next holder still waits for
@@ -107,13 +107,13 @@ final class ClaimRegistry {
 
     /** Creates the id of a waiter whose application is known to be requesting the lock. */
     String newRequestingWaiterId(long queuePosition) {
-        return zeroPad(queuePosition) + '.' + newId() + REQUESTING_WAITER_MARKER + holderName;
+        return zeroPad(queuePosition) + '.' + newId() + WAITER_ID_ACTIVE_REQUEST_MARKER + holderName;
     }
 
     /** Extracts the holder name from an id made by {@link #newRequestingWaiterId}; empty for any other id. */
     static Optional<String> holderNameIfRequestingWaiter(String waiterId) {
-        int mark = waiterId.indexOf(REQUESTING_WAITER_MARKER);
-        return mark < 0 ? Optional.empty() : Optional.of(waiterId.substring(mark + REQUESTING_WAITER_MARKER.length()));
+        int mark = waiterId.indexOf(WAITER_ID_ACTIVE_REQUEST_MARKER);
+        return mark < 0 ? Optional.empty() : Optional.of(waiterId.substring(mark + WAITER_ID_ACTIVE_REQUEST_MARKER.length()));
     }
 
     /**
@@ -157,7 +157,7 @@ final class ClaimRegistry {
     String beginAttempt() {
         assert engine.inTask();
         String id = newAttemptId();
-        unreleasedAttempts.add(id);
+        unreleasedAttemptIds.add(id);
         return id;
     }
 
@@ -165,14 +165,14 @@ final class ClaimRegistry {
     void registerResumedAttempt(String id) {
         assert engine.inTask();
         resumedAttemptIds.add(id);
-        unreleasedAttempts.add(id);
+        unreleasedAttemptIds.add(id);
     }
 
     /** Leaves an attempt to the next process, which may resume it. This process then never releases it. */
     void leaveToNextProcess(String id) {
         assert engine.inTask();
         attemptsLeftToNextProcess.add(id);
-        unreleasedAttempts.remove(id);
+        unreleasedAttemptIds.remove(id);
         completeDrainIfDone();
     }
 
@@ -181,7 +181,7 @@ final class ClaimRegistry {
      */
     void markReleased(String id, Departure departure) {
         assert engine.inTask();
-        unreleasedAttempts.remove(id);
+        unreleasedAttemptIds.remove(id);
         if (departure == Departure.VANISHED) {
             ungracefullyReleasedAttemptIds.put(id, true);
         }
@@ -189,7 +189,7 @@ final class ClaimRegistry {
     }
 
     private void completeDrainIfDone() {
-        if (draining && unreleasedAttempts.isEmpty()) {
+        if (draining && unreleasedAttemptIds.isEmpty()) {
             completeDrainFuture();
         }
     }
@@ -220,7 +220,7 @@ final class ClaimRegistry {
     /** Builds a release for an ended attempt of this process that has no pending retry; empty for any other attempt. */
     private Optional<Request> newReleaseIfOwnEndedAttempt(Lock lock, int slot, String id) {
         boolean isOwn = id.startsWith(processId) || resumedAttemptIds.contains(id);
-        if (!isOwn || unreleasedAttempts.contains(id) || attemptsLeftToNextProcess.contains(id)) {
+        if (!isOwn || unreleasedAttemptIds.contains(id) || attemptsLeftToNextProcess.contains(id)) {
             return Optional.empty();
         }
         Departure departure =

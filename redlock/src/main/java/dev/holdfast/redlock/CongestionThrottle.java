@@ -14,7 +14,7 @@ final class CongestionThrottle {
     private static final int PERMITS_PER_PERIOD = 8;
 
     private final Engine engine;
-    private final int periodToCongestionDelayRatio;
+    private final int periodLengthInCongestionDelays;
     private final SequencedSet<Runnable> queuedActions = new LinkedHashSet<>(0);
 
     /** The number of actions that have run in the current period; 0 if no period is running. */
@@ -23,12 +23,12 @@ final class CongestionThrottle {
     /**
      * Creates a rate limiter.
      *
-     * @param periodToCongestionDelayRatio the length of a period, as a multiple of the congestion delay. The slower the nodes respond, the
+     * @param periodLengthInCongestionDelays the length of a period, as a multiple of the congestion delay. The slower the nodes respond, the
      *     fewer requests all processes send
      */
-    private CongestionThrottle(Engine engine, int periodToCongestionDelayRatio) {
+    private CongestionThrottle(Engine engine, int periodLengthInCongestionDelays) {
         this.engine = engine;
-        this.periodToCongestionDelayRatio = periodToCongestionDelayRatio;
+        this.periodLengthInCongestionDelays = periodLengthInCongestionDelays;
     }
 
     /**
@@ -62,7 +62,7 @@ final class CongestionThrottle {
             return false;
         }
         if (permitsUsed++ == 0) {
-            endPeriodAfter(periodToCongestionDelayRatio * delay);
+            endPeriodAfter(periodLengthInCongestionDelays * delay);
         }
         return true;
     }

@@ -24,7 +24,7 @@ public final class Contender {
      * The wait duration that selects a try-lock, which waits only while the holder seems to have crashed. It gives up
      * when the holder renews, and waits at most slightly longer than that holder's lease.
      */
-    public static final Duration WHILE_VANISHED = WaitMode.WHILE_VANISHED;
+    public static final Duration WHILE_VANISHED = WaitMode.WHILE_HOLDER_SEEMS_CRASHED_SENTINEL;
 
     /**
      * The wait duration that selects a try-lock like {@link #WHILE_VANISHED}, but waits only if the holder's lease has
@@ -32,7 +32,7 @@ public final class Contender {
      * clocks are skewed, a live holder's lease may look expired. The caller is then refused when that holder next
      * renews or releases the lock.
      */
-    public static final Duration WHILE_OVERDUE = WaitMode.WHILE_OVERDUE;
+    public static final Duration WHILE_OVERDUE = WaitMode.WHILE_HOLDER_OVERDUE_SENTINEL;
 
     private final ContenderContext contenderContext;
     private final Lock lock;
@@ -130,7 +130,7 @@ public final class Contender {
      * @hidden
      */
     public void stand(Standing standing, int preference, boolean isRequestingLock) {
-        yieldsToHigherPriorityWaiters = standing.headStartForOthersNanos(preference) > 0;
+        yieldsToHigherPriorityWaiters = standing.headStartForPreferredWaitersNanos(preference) > 0;
         slotContenders.forEach(slot ->
                 slot.setPriority(standing, preference, isRequestingLock && standing.compareTo(Standing.IDLE) < 0));
     }

@@ -37,7 +37,7 @@ final class ContenderContext {
      */
     private final Map<String, IntConsumer> pollersByWaiterId = new TreeMap<>();
 
-    private final Map<LocalWaitQueue.Key, LocalWaitQueue> localQueues = new HashMap<>();
+    private final Map<LocalWaitQueue.QueueKey, LocalWaitQueue> localQueues = new HashMap<>();
 
     ContenderContext(Engine engine, ClaimRegistry claimRegistry, RedlockObserver observer) {
         this.engine = engine;
@@ -92,11 +92,11 @@ final class ContenderContext {
     /**
      * Returns this process's local queue for the key, and creates it with this waiter's observations if there is none.
      */
-    LocalWaitQueue getOrCreateLocalQueue(LocalWaitQueue.Key key, RecordWatch watch, Tick since) {
+    LocalWaitQueue getOrCreateLocalQueue(LocalWaitQueue.QueueKey key, RecordWatch watch, Tick since) {
         return localQueues.computeIfAbsent(key, _ -> new LocalWaitQueue(watch, since));
     }
 
-    void removeLocalQueue(LocalWaitQueue.Key key) {
+    void removeLocalQueue(LocalWaitQueue.QueueKey key) {
         localQueues.remove(key);
     }
 

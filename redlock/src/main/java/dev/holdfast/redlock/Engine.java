@@ -38,10 +38,10 @@ final class Engine {
 
     private final List<LockNode> nodes;
     private final ReplyObserver replyObserver;
-    private final Serial tasks;
+    private final Serial serialExecutor;
 
     /** Whether a flush is already scheduled. That flush also sends the requests that are queued before it runs. */
-    private volatile boolean isFlushScheduled;
+    private volatile boolean isRequestFlushScheduled;
 
     // Set once, before the first task.
     private IntConsumer onNodeStatusMayHaveChanged = _ -> {};
@@ -68,8 +68,8 @@ final class Engine {
                 ? Optional.of(new ExternalServerTracker(rules, nodes.size(), maxLeaseDuration.toNanos()))
                 : Optional.empty();
         this.congestionMonitor = new CongestionMonitor(nodes.size(), quorum, environment.now());
-        this.tasks = new Serial(environment);
-        this.batcher = new RequestBatcher(environment, tasks);
+        this.serialExecutor = new Serial(environment);
+        this.batcher = new RequestBatcher(environment, serialExecutor);
     }
 
     /** Receives each reply with its response time in nanoseconds, on the thread that read it. */
@@ -112,7 +112,7 @@ final class Engine {
     }
 
     /** Whether a request may have been sent to the node since this time. See {@link LockNode#hasSentSince}. */
-    boolean hasSentSince(int node, Tick time) {
+    boolean mayHaveSentRequestSince(int node, Tick time) {
         return nodes.get(node).hasSentSince(time);
     }
 
@@ -135,7 +135,7 @@ final class Engine {
      * in the task closes the engine.
      */
     void run(Runnable task) {
-        tasks.add(() -> {
+        serialExecutor.add(() -> {
             try {
                 task.run();
             } catch (RuntimeException | Error bug) {
@@ -143,7 +143,7 @@ final class Engine {
                 throw bug;
             }
         });
-        environment.work(tasks::drain);
+        environment.work(serialExecutor::drain);
     }
 
     /** Runs a task whenever the connection to a node is lost or established. */
@@ -153,7 +153,7 @@ final class Engine {
 
     /** Whether the calling thread is running an engine task. Used in assertions. */
     boolean inTask() {
-        return tasks.inTask();
+        return serialExecutor.inTask();
     }
 
     void close() {
@@ -183,7 +183,7 @@ final class Engine {
      */
     void runAfterTask(Runnable next) {
         assert inTask();
-        tasks.afterwards(next);
+        serialExecutor.afterwards(next);
     }
 
     /** Runs callers' code on the callback executor, after the current task. */
@@ -231,7 +231,7 @@ final class Engine {
                 deliverReply(node, reply, onReply);
             });
         });
-        flushLater();
+        scheduleRequestFlush();
     }
 
     private void sendToExternalNode(ExternalServerTracker all, int node, Request request, Consumer<Reply> onReply) {
@@ -240,7 +240,7 @@ final class Engine {
             return;
         }
         Tick sent = now();
-        boolean isVote = isQuorumRequest(request);
+        boolean isVote = countsTowardsLockQuorum(request);
         String noVoteReason = isVote ? all.noVoteReason(node, sent) : "";
         if (!noVoteReason.isEmpty()) {
             Reply refusal = new Reply.NoVote(noVoteReason);
@@ -267,7 +267,7 @@ final class Engine {
                 }
             });
         });
-        flushLater();
+        scheduleRequestFlush();
     }
 
     /** The current queueing delay in nanoseconds, or 0 without congestion. See {@link CongestionMonitor#quorumQueueingDelayNanos}. */
@@ -286,7 +286,7 @@ final class Engine {
     }
 
     /** Whether the reply to this request counts towards a quorum that a lease or a waiter relies on. */
-    private static boolean isQuorumRequest(Request request) {
+    private static boolean countsTowardsLockQuorum(Request request) {
         return request instanceof Request.Acquire
                 || request instanceof Request.Renew
                 || request instanceof Request.Commit
@@ -330,7 +330,7 @@ final class Engine {
     }
 
     Subscription subscribe(int node, String lock, Runnable onPossiblyMissed, Consumer<Reply.Observed> onChange) {
-        flushLater();
+        scheduleRequestFlush();
         return nodes.get(node)
                 .subscribe(
                         lock,
@@ -348,11 +348,11 @@ final class Engine {
                         }));
     }
 
-    private void flushLater() {
-        if (!isFlushScheduled) {
-            isFlushScheduled = true;
+    private void scheduleRequestFlush() {
+        if (!isRequestFlushScheduled) {
+            isRequestFlushScheduled = true;
             runAfterTask(() -> {
-                isFlushScheduled = false; // Reset first, because requests queued from now on need another flush.
+                isRequestFlushScheduled = false; // Reset first, because requests queued from now on need another flush.
                 nodes.forEach(LockNode::flush);
             });
         }

@@ -81,7 +81,7 @@ final class EngineLeaseStore {
         return resumableLeases.values().stream()
                 .map(LoadedLease::lease)
                 .map(it -> new SavedLeases.Entry(
-                        it.lockName(), it.slot(), Duration.ofNanos(it.requestedLeaseNanos()), it.note()))
+                        it.lockName(), it.slot(), Duration.ofNanos(it.requestedLeaseNanos()), it.callerState()))
                 .toList();
     }
 
@@ -115,12 +115,12 @@ final class EngineLeaseStore {
     }
 
     /** Registers the function that {@link #renewAll} calls to renew the held lease in this file entry. */
-    void addRenewer(LeaseFile.FileEntry place, Supplier<CompletableFuture<?>> renewal) {
-        renewersByEntry.put(place, renewal);
+    void addRenewer(LeaseFile.FileEntry fileEntry, Supplier<CompletableFuture<?>> renewal) {
+        renewersByEntry.put(fileEntry, renewal);
     }
 
-    void removeRenewer(LeaseFile.FileEntry place) {
-        renewersByEntry.remove(place);
+    void removeRenewer(LeaseFile.FileEntry fileEntry) {
+        renewersByEntry.remove(fileEntry);
     }
 
     CompletableFuture<Void> renewAll() {

@@ -338,7 +338,7 @@ public final class Lease implements AutoCloseable {
     }
 
     /** Starts the automatic renewals of a resumed lease, beginning with an immediate one. */
-    void startRenewingResumed(Consumer<LeaseEvent> events) {
+    void startRenewingResumedLease(Consumer<LeaseEvent> events) {
         listener = events;
         isDeliveredToCaller = true;
         renewer.startResumed();

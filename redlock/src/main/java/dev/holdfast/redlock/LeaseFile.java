@@ -45,7 +45,7 @@ final class LeaseFile {
 
     private static final long MAGIC = 0x484f4c4446415354L;
     private static final int HEADER_VERSION_OFFSET = 8;
-    private static final int HEADER_MARKER_OFFSET = 12;
+    private static final int HEADER_VALID_CELL_MARKER_OFFSET = 12;
     private static final int HEADER_CLOCK_ID_OFFSET = 20;
 
     private static final int CELL_CHECKSUM_OFFSET = 8;
@@ -66,7 +66,7 @@ final class LeaseFile {
     private final Storage storage;
 
     /** The random value with which each valid cell of this file begins. */
-    private final long cellMarker;
+    private final long validCellMarker;
 
     private final Consumer<String> warningLog;
     private final CRC32C checksum = new CRC32C();
@@ -106,17 +106,17 @@ final class LeaseFile {
      * Creates an empty file.
      *
      * @param clockId identifies the boot and the time namespace, which determine the origins of the monotonic clocks
-     * @param cellMarker a random number
+     * @param validCellMarker a random number
      * @param warningLog receives a message the first time that a record does not fit
      */
-    LeaseFile(Storage storage, byte[] clockId, long cellMarker, Consumer<String> warningLog) throws IOException {
+    LeaseFile(Storage storage, byte[] clockId, long validCellMarker, Consumer<String> warningLog) throws IOException {
         this.storage = storage;
-        this.cellMarker = cellMarker | 1; // Zero stands for an erased cell.
+        this.validCellMarker = validCellMarker | 1; // Zero stands for an erased cell.
         this.warningLog = warningLog;
         this.content = storage.growTo(INITIAL_FILE_BYTES);
         content.putLong(0, MAGIC)
                 .putInt(HEADER_VERSION_OFFSET, FORMAT_VERSION)
-                .putLong(HEADER_MARKER_OFFSET, this.cellMarker)
+                .putLong(HEADER_VALID_CELL_MARKER_OFFSET, this.validCellMarker)
                 .put(HEADER_CLOCK_ID_OFFSET, clockId, 0, CLOCK_ID_BYTES);
         storage.onWritten(0, CELL_ALIGNMENT_BYTES);
     }
@@ -132,13 +132,13 @@ final class LeaseFile {
             warningLog.accept("the saved leases are ignored: " + headerProblem);
             return List.of();
         }
-        long cellMarker = file.getLong(HEADER_MARKER_OFFSET);
+        long validCellMarker = file.getLong(HEADER_VALID_CELL_MARKER_OFFSET);
         CRC32C checksum = new CRC32C();
         Map<Long, byte[]> records = new TreeMap<>();
         Map<Long, Long> writes = new HashMap<>();
         for (int at = CELL_ALIGNMENT_BYTES; at + CELL_PAYLOAD_OFFSET <= file.capacity(); at += CELL_ALIGNMENT_BYTES) {
             int length = file.getInt(at + CELL_LENGTH_OFFSET);
-            boolean isWhole = file.getLong(at) == cellMarker
+            boolean isWhole = file.getLong(at) == validCellMarker
                     && length >= 0
                     && length <= file.capacity() - at - CELL_PAYLOAD_OFFSET
                     && file.getInt(at + CELL_CHECKSUM_OFFSET) == cellChecksum(checksum, file, at, length);
@@ -158,7 +158,7 @@ final class LeaseFile {
     private static String headerProblem(ByteBuffer file, byte[] clockId) {
         if (file.capacity() < CELL_ALIGNMENT_BYTES
                 || file.getLong(0) != MAGIC
-                || (file.getLong(HEADER_MARKER_OFFSET) & 1) == 0) {
+                || (file.getLong(HEADER_VALID_CELL_MARKER_OFFSET) & 1) == 0) {
             return "their file is damaged";
         }
         if (file.getInt(HEADER_VERSION_OFFSET) != FORMAT_VERSION) {
@@ -245,7 +245,7 @@ final class LeaseFile {
                     .putLong(cell + CELL_WRITE_NUMBER_OFFSET, writeCount)
                     .put(cell + CELL_PAYLOAD_OFFSET, bytes)
                     .putInt(cell + CELL_CHECKSUM_OFFSET, cellChecksum(checksum, content, cell, bytes.length))
-                    .putLong(cell, cellMarker);
+                    .putLong(cell, validCellMarker);
             storage.onWritten(cell, CELL_PAYLOAD_OFFSET + bytes.length);
             VarHandle.storeStoreFence();
             eraseCell();

@@ -24,8 +24,8 @@ final class LeaseRenewer {
     private final RecordWatch recordWatch;
     private final Listener listener;
     private final RequestBatcher.BatchableTask batchedRenewalTask;
-    private final Runnable renewWithShortenedLease = this::renewWithShortenedLease;
-    private final Runnable retryCallback = this::onTimer;
+    private final Runnable shortenLeaseForProcessExit = this::shortenLeaseForProcessExit;
+    private final Runnable renewalRetryCallback = this::onTimer;
     private Environment.@Nullable Timer timer;
     private Tick lastPeriodicRenewalAt;
 
@@ -64,7 +64,7 @@ final class LeaseRenewer {
         this.listener = listener;
         this.lastPeriodicRenewalAt = state.heldSince();
         this.renewalsInFlight = new int[engine.nodeCount()];
-        this.batchedRenewalTask = engine.batcher.newBatchableTask(round -> checkAndRenew(engine.now(), round));
+        this.batchedRenewalTask = engine.batcher.newBatchableTask(round -> checkDeadlinesAndRenewIfDue(engine.now(), round));
     }
 
     /** Whether the lease has expired, or has too little time left to be continued. */
@@ -75,7 +75,7 @@ final class LeaseRenewer {
     void start() {
         registerNextRenewalWithBatcher();
         scheduleTimer(engine.now());
-        engine.processExitDeadline.addListener(renewWithShortenedLease);
+        engine.processExitDeadline.addListener(shortenLeaseForProcessExit);
     }
 
     /**
@@ -83,7 +83,7 @@ final class LeaseRenewer {
      * lease.
      */
     void startResumed() {
-        engine.processExitDeadline.addListener(renewWithShortenedLease);
+        engine.processExitDeadline.addListener(shortenLeaseForProcessExit);
         awaitsFirstRenewalAfterResume = true;
         lastPeriodicRenewalAt = engine.now().plus(-state.timing.renewEvery());
         registerNextRenewalWithBatcher();
@@ -94,7 +94,7 @@ final class LeaseRenewer {
      * Renews at once when the process announces that it will soon exit. This writes a shorter lease duration to the
      * Redis nodes, so that the next holder can take over sooner.
      */
-    private void renewWithShortenedLease() {
+    private void shortenLeaseForProcessExit() {
         if (shouldRenew()) {
             renew(engine.allNodes(), _ -> {});
             reschedule();
@@ -102,8 +102,8 @@ final class LeaseRenewer {
     }
 
     void stop() {
-        engine.processExitDeadline.removeListener(renewWithShortenedLease);
-        engine.renewalRetries.remove(retryCallback);
+        engine.processExitDeadline.removeListener(shortenLeaseForProcessExit);
+        engine.renewalRetries.remove(renewalRetryCallback);
         batchedRenewalTask.cancel();
         if (timer != null) {
             timer.cancel();
@@ -147,7 +147,7 @@ final class LeaseRenewer {
         if (!state.hasEnded() && shouldRenew() && now.mostSince(lastPeriodicRenewalAt) >= state.timing.renewEvery()) {
             batchedRenewalTask.runBatch(now);
         } else {
-            checkAndRenew(now, null);
+            checkDeadlinesAndRenewIfDue(now, null);
         }
     }
 
@@ -165,7 +165,7 @@ final class LeaseRenewer {
      *
      * @param round the batch of a periodic renewal; null between two periodic renewals
      */
-    private void checkAndRenew(Tick now, @Nullable Batch round) {
+    private void checkDeadlinesAndRenewIfDue(Tick now, @Nullable Batch round) {
         if (state.hasEnded()) {
             return;
         }
@@ -299,9 +299,9 @@ final class LeaseRenewer {
         private int acknowledgedCount;
         private boolean isOutcomeDecided;
 
-        RenewalRound(int asked, Consumer<Renewal> onDecided) {
-            this.requestCount = asked;
-            this.pendingReplies = asked;
+        RenewalRound(int nodesToRenewCount, Consumer<Renewal> onDecided) {
+            this.requestCount = nodesToRenewCount;
+            this.pendingReplies = nodesToRenewCount;
             this.onDecided = onDecided;
         }
 
@@ -347,7 +347,7 @@ final class LeaseRenewer {
         private void recordFault(int node, String reason) {
             nodeFaults.add(new NodeFault(engine.address(node), reason));
             if (!state.hasEnded()) {
-                engine.renewalRetries.add(retryCallback);
+                engine.renewalRetries.add(renewalRetryCallback);
             }
         }
 

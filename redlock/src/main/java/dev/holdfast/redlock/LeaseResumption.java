@@ -85,7 +85,7 @@ final class LeaseResumption {
         state.restore(loadedLease, now);
         Lease resumed =
                 new Lease(engine, contenderContext.observer, state, new RecordWatch(engine.rules, engine.nodeCount()));
-        resumed.save(saved.note()); // Saves the new sequence number, in case this process dies too.
+        resumed.save(saved.callerState()); // Saves the new sequence number, in case this process dies too.
         if (state.isLeftToNextProcess()) {
             return Optional.empty();
         }
@@ -100,7 +100,7 @@ final class LeaseResumption {
         callListener(() -> listener.onResult(result));
         if (resumed != null) {
             contenderContext.addCloseHandler(onEngineClosed);
-            resumed.startRenewingResumed(this::onLease);
+            resumed.startRenewingResumedLease(this::onLease);
         }
     }
 

@@ -30,7 +30,7 @@ final class LeaseState {
      * How long a lease stays valid beyond the process's announced exit time, so that it can still be released
      * gracefully.
      */
-    private static final long RELEASE_GRACE_NANOS = 500_000_000;
+    private static final long VALIDITY_AFTER_PROCESS_EXIT_NANOS = 500_000_000;
 
     final Claim claim;
     final long token;
@@ -48,10 +48,10 @@ final class LeaseState {
     private volatile @Nullable Ending endReason;
 
     /** When the lease expires early because this process has announced its exit; null if no exit is announced. */
-    private volatile @Nullable Tick expiryBeforeProcessExit;
+    private volatile @Nullable Tick earlyExpiryForProcessExit;
 
     private volatile LeaseFile.@Nullable FileEntry fileEntry;
-    private String noteForNextProcess = "";
+    private String callerStateForNextProcess = "";
     private boolean isResumable = true;
 
     LeaseState(Engine engine, Claim claim, long token) {
@@ -95,7 +95,7 @@ final class LeaseState {
     /** Returns the nanoseconds for which the lease remains valid; 0 or less if it has expired. */
     long remainingNanos(Tick now) {
         long acknowledged = acknowledgedValidityNanos(now);
-        Tick end = expiryBeforeProcessExit;
+        Tick end = earlyExpiryForProcessExit;
         return end == null
                 ? acknowledged
                 : Math.min(acknowledged, engine.rules.nanosUntilExpiryForProcessExit(end, now));
@@ -130,11 +130,11 @@ final class LeaseState {
     private synchronized @Nullable Tick saveExpiryForProcessExit(Tick processEnd) {
         Tick end = engine.rules
                 .earliestExpiryForProcessExit(processEnd, grantedValidity)
-                .plus(RELEASE_GRACE_NANOS);
-        Tick before = expiryBeforeProcessExit;
-        expiryBeforeProcessExit = before == null || end.mostSince(before) < 0 ? end : before;
+                .plus(VALIDITY_AFTER_PROCESS_EXIT_NANOS);
+        Tick before = earlyExpiryForProcessExit;
+        earlyExpiryForProcessExit = before == null || end.mostSince(before) < 0 ? end : before;
         return writeToFile(grantedValidity, claim.acknowledgements(), Optional.empty())
-                ? expiryBeforeProcessExit
+                ? earlyExpiryForProcessExit
                 : null;
     }
 
@@ -143,7 +143,7 @@ final class LeaseState {
      * that they end at that time. This avoids a new field in the file, which older versions could not read.
      */
     private List<@Nullable Acknowledgement> backdateAcknowledgementsToExpiry(@Nullable Acknowledgement[] all) {
-        Tick end = expiryBeforeProcessExit;
+        Tick end = earlyExpiryForProcessExit;
         if (end == null) {
             return Arrays.asList(all);
         }
@@ -215,7 +215,7 @@ final class LeaseState {
     }
 
     synchronized boolean grantValidityEvenBeyondLease(Tick until) {
-        Tick end = expiryBeforeProcessExit;
+        Tick end = earlyExpiryForProcessExit;
         return grantedValidity.isExtendable()
                 && (end == null || until.mostSince(end) < 0)
                 && saveAndGrantValidityUntil(until);
@@ -248,11 +248,11 @@ final class LeaseState {
      *
      * @param renew renews the lease, for {@link EngineLeaseStore#renewAll}
      */
-    synchronized void save(EngineLeaseStore leases, String newNote, Supplier<CompletableFuture<?>> renew) {
+    synchronized void save(EngineLeaseStore leases, String newCallerState, Supplier<CompletableFuture<?>> renew) {
         if (isResumable) {
             LeaseFile.FileEntry own = fileEntry == null ? leases.newFileEntry() : fileEntry;
             fileEntry = own;
-            noteForNextProcess = newNote;
+            callerStateForNextProcess = newCallerState;
             leases.addRenewer(own, renew);
             writeToFile(grantedValidity, claim.acknowledgements(), Optional.empty());
         }
@@ -333,7 +333,7 @@ final class LeaseState {
                 given,
                 backdateAcknowledgementsToExpiry(acknowledged),
                 keptUntil,
-                noteForNextProcess);
+                callerStateForNextProcess);
         return own.write(state.toBytes());
     }
 }

@@ -16,7 +16,7 @@ final class LocalWaitQueue {
     /**
      * How many of a process's waiters for one slot join the queue on the Redis nodes. Other processes must be able to
      * see that more waiters follow, even while one of these is acquiring the lock. The value must therefore exceed
-     * {@link QueuedWaiter#RANK_THAT_TRIGGERS_POLL} by two.
+     * {@link QueuedWaiter#ESTIMATED_QUEUE_RANK_THAT_TRIGGERS_POLL} by two.
      */
     static final int MAX_WAITERS_IN_REDIS_QUEUE = 4;
 
@@ -48,7 +48,7 @@ final class LocalWaitQueue {
      * @param slotName the slot's name on the Redis nodes
      * @param isTryLock whether the waiters are try-locks, which let all other waiters go first
      */
-    record Key(String slotName, boolean isTryLock) {}
+    record QueueKey(String slotName, boolean isTryLock) {}
 
     interface Waiter {
         /**

@@ -4,9 +4,9 @@ package dev.holdfast.redlock;
  * The state of a lock on one Redis node, which every client can read. The sender's sequence numbers only increase, so a
  * record that was renewed or taken over never equals an earlier one.
  *
- * @param attempt the id of the attempt that holds the lock, {@link #FREE}, {@link #KEPT}, or {@code ~w} if the lock is
+ * @param attempt the id of the attempt that holds the lock, {@link #FREE_LOCK_ATTEMPT_ID}, {@link #KEEP_FOR_PERIOD_ATTEMPT_ID}, or {@code ~w} if the lock is
  *     reserved for the waiter w
- * @param operation the sequence number of the request that wrote this record. For {@link #KEPT}, the wall time in
+ * @param operation the sequence number of the request that wrote this record. For {@link #KEEP_FOR_PERIOD_ATTEMPT_ID}, the wall time in
  *     milliseconds at which the record expires
  * @param leaseMillis how long another client must see the record unchanged before it may take the lock
  * @hidden
@@ -14,20 +14,20 @@ package dev.holdfast.redlock;
 public record LockRecord(String attempt, long operation, long leaseMillis) {
 
     /** The value of {@code attempt} if the lock is free. */
-    static final String FREE = "-";
+    static final String FREE_LOCK_ATTEMPT_ID = "-";
 
     /**
      * The value of {@code attempt} for the period after {@link Lease#releaseAndKeep}: nobody holds the lock, but the
      * node still refuses it.
      */
-    static final String KEPT = "!";
+    static final String KEEP_FOR_PERIOD_ATTEMPT_ID = "!";
 
     boolean isFree() {
-        return attempt.equals(FREE);
+        return attempt.equals(FREE_LOCK_ATTEMPT_ID);
     }
 
     boolean isInKeepForPeriod() {
-        return attempt.equals(KEPT);
+        return attempt.equals(KEEP_FOR_PERIOD_ATTEMPT_ID);
     }
 
     boolean isReservedFor(String waiter) {

@@ -34,26 +34,26 @@ public record Members(List<Member> places) {
     }
 
     /** Returns the membership of a server that has not recorded any member yet. */
-    static Members unrecorded(int places) {
-        return new Members(Collections.nCopies(places, Member.UNRECORDED));
+    static Members withNoRecordedMembers(int nodeCount) {
+        return new Members(Collections.nCopies(nodeCount, Member.UNRECORDED));
     }
 
-    Member memberAt(int place) {
-        return places.get(place);
+    Member memberAt(int nodeIndex) {
+        return places.get(nodeIndex);
     }
 
-    Members withMember(int place, Member member) {
+    Members withMember(int nodeIndex, Member member) {
         List<Member> changed = new ArrayList<>(places);
-        changed.set(place, member);
+        changed.set(nodeIndex, member);
         return new Members(changed);
     }
 
     /** Merges two memberships by taking, for each node index, the member with the greater epoch. */
     Members merge(Members other) {
         Members merged = this;
-        for (int place = 0; place < places.size(); place++) {
-            if (other.memberAt(place).turn > memberAt(place).turn) {
-                merged = merged.withMember(place, other.memberAt(place));
+        for (int nodeIndex = 0; nodeIndex < places.size(); nodeIndex++) {
+            if (other.memberAt(nodeIndex).turn > memberAt(nodeIndex).turn) {
+                merged = merged.withMember(nodeIndex, other.memberAt(nodeIndex));
             }
         }
         return merged;

@@ -40,7 +40,7 @@ import org.jspecify.annotations.Nullable;
 final class Membership {
 
     /** The placeholder list of clusters for a node set that only one cluster uses. */
-    static final List<String> SINGLE_CLUSTER = List.of("-");
+    static final List<String> SINGLE_CLUSTER_PLACEHOLDER_NAMES = List.of("-");
 
     private static final long SECOND_NANOS = Duration.ofSeconds(1).toNanos();
 
@@ -192,7 +192,7 @@ final class Membership {
         if (candidate.isPresent()) {
             Member member = candidate.get().member;
             recordMemberOnServers(node, member, sights);
-            boolean isRecorded = isRecordedByEnoughVotersForQuarantine(node, candidate.get(), sights);
+            boolean isRecorded = haveEnoughVotersListedItForFullQuarantine(node, candidate.get(), sights);
             byClock = !isRecorded
                     && rules.mayEndQuarantineWithWallClockTokenFloor()
                     && hasAgreementOutlastedQuarantine(sights);
@@ -223,7 +223,7 @@ final class Membership {
     private Optional<JoiningServer> findOrCreateJoiningServer(int node, Reply.Forgotten loss, Sights sights) {
         NodeState nodeState = nodeStates.get(node);
         Member member = sights.latestMembers().memberAt(node);
-        if (!member.generation().equals(loss.nonce()) || !sights.isUniqueInEpoch(node, member)) {
+        if (!member.generation().equals(loss.nonce()) || !sights.isOnlyMemberRecordedForItsEpoch(node, member)) {
             if (member.turn()
                     > Math.max(
                             nodeState.membershipEpochBeforeProbe,
@@ -247,12 +247,12 @@ final class Membership {
      * Makes each responding server record this member for the node index, unless it already has that epoch or a later
      * one.
      */
-    private void recordMemberOnServers(int place, Member member, Sights sights) {
+    private void recordMemberOnServers(int nodeIndex, Member member, Sights sights) {
         for (int node = 0; node < nodeStates.size(); node++) {
             Sight sight = sights.probeResultAt(node);
-            if (!sight.generation().isEmpty() && sight.members().memberAt(place).turn() < member.turn()) {
+            if (!sight.generation().isEmpty() && sight.members().memberAt(nodeIndex).turn() < member.turn()) {
                 applyChangeAndProbe(
-                        node, new Change.Enter(place, sight.members().memberAt(place), member));
+                        node, new Change.Enter(nodeIndex, sight.members().memberAt(nodeIndex), member));
             }
         }
     }
@@ -261,7 +261,7 @@ final class Membership {
      * Whether enough voting servers have listed the new server as a member for a whole quarantine. If a voter loses its
      * data, the time for which it has listed the server starts again from zero.
      */
-    private boolean isRecordedByEnoughVotersForQuarantine(int node, JoiningServer joiningServer, Sights sights) {
+    private boolean haveEnoughVotersListedItForFullQuarantine(int node, JoiningServer joiningServer, Sights sights) {
         Map<Integer, Tick> recorders = new HashMap<>();
         otherNodes(node)
                 .forEach(other -> sights.acceptedVoter(other)
@@ -277,7 +277,7 @@ final class Membership {
                     .filter(other -> begin.leastSince(recorders.getOrDefault(other, begin)) >= 0)
                     .toList();
             return early.size() >= needed
-                    && countProbesAfterQuarantine(
+                    && countNodesProbedAfterQuarantine(
                                     rules.replacementQuarantineStart(joiningServer.dataLossSeenAt, begin),
                                     maxLeaseNanos,
                                     early)
@@ -309,10 +309,10 @@ final class Membership {
     }
 
     private boolean doAllServersAndClustersAgree(Sights sights) {
-        int signed = (int) clusters.stream()
+        int confirmedClusterCount = (int) clusters.stream()
                 .filter(cluster -> hasClusterConfirmedSameServers(cluster, sights))
                 .count();
-        return sights.doAllServersAgreeOnMembers() && rules.haveAllClustersConfirmed(signed, clusters.size());
+        return sights.doAllServersAgreeOnMembers() && rules.haveAllClustersConfirmed(confirmedClusterCount, clusters.size());
     }
 
     private boolean hasClusterConfirmedSameServers(String cluster, Sights sights) {
@@ -327,7 +327,7 @@ final class Membership {
         BootstrapAgreement agreed = bootstrapAgreement;
         return agreed != null
                 && doAllServersAndClustersAgree(sights)
-                && countProbesAfterQuarantine(
+                && countNodesProbedAfterQuarantine(
                                 agreed.since,
                                 rules.bootstrapQuarantineNanos(maxLeaseNanos),
                                 allNodes().boxed().toList())
@@ -339,7 +339,7 @@ final class Membership {
      * that were issued until then. Once the quarantine has ended, this also triggers a new probe of each node whose
      * last probe is too old.
      */
-    private int countProbesAfterQuarantine(Tick begin, long quarantine, List<Integer> nodes) {
+    private int countNodesProbedAfterQuarantine(Tick begin, long quarantine, List<Integer> nodes) {
         double drift = engine.environment.drift();
         int after = 0;
         for (int node : nodes) {

@@ -123,7 +123,7 @@ final class Quarantine {
     }
 
     private NodeStatus status(TrackedNode node) {
-        return new NodeStatus(engine.address(node.index), node.state, node.statusReason, node.wallClockRecoveryCount);
+        return new NodeStatus(engine.address(node.index), node.state, node.statusReason, node.quarantinesEndedByWallClockCount);
     }
 
     /** Begins to poll the status of each node, until the engine is closed. */
@@ -214,7 +214,7 @@ final class Quarantine {
                 node.recovery = null;
                 node.rememberDataGeneration(admitted.generation(), admitted.max());
             }
-            case Reply.Forgotten forgotten -> advanceRecovery(node, forgotten);
+            case Reply.Forgotten forgotten -> advanceDataLossRecovery(node, forgotten);
             case Reply.NoVote(var reason) -> node.setState(State.QUARANTINED, reason);
             case Reply.Unreachable(var reason) -> node.setState(State.UNREACHABLE, reason);
             default -> throw new IllegalStateException("not an answer to a status request: " + reply);
@@ -236,7 +236,7 @@ final class Quarantine {
     }
 
     /** Takes the next step towards letting a node vote again after it has reported a restart or a data loss. */
-    private void advanceRecovery(TrackedNode node, Reply.Forgotten dataLoss) {
+    private void advanceDataLossRecovery(TrackedNode node, Reply.Forgotten dataLoss) {
         if (rules.maySkipQuarantine(node.lastSeenDataGeneration, dataLoss)) {
             node.setState(State.QUARANTINED, "restarted with its data; votes again soon");
             String generation = node.lastSeenDataGeneration == null ? "" : node.lastSeenDataGeneration.generation();
@@ -248,12 +248,12 @@ final class Quarantine {
             Membership.JoinProgress progress =
                     externalNodeMembership.get().advanceJoinOfNewServer(node.index, dataLoss);
             node.setState(State.QUARANTINED, progress.reason());
-            node.wallClockRecoveryCount += progress.joinsWithWallClockTokenFloor() ? 1 : 0;
+            node.quarantinesEndedByWallClockCount += progress.joinsWithWallClockTokenFloor() ? 1 : 0;
             return;
         }
-        Recovery recovery = node.recovery;
+        DataLossRecovery recovery = node.recovery;
         if (recovery == null || !rules.isSameDataLoss(recovery.dataLoss.run(), recovery.dataLoss.nonce(), dataLoss)) {
-            recovery = new Recovery(
+            recovery = new DataLossRecovery(
                     dataLoss,
                     new QuarantineTimer(engine, earlyQuarantineEndPolicy, () -> requestStatusNow(node.index)));
             node.recovery = recovery;
@@ -274,7 +274,7 @@ final class Quarantine {
      * Requests the greatest fencing token of every other node. The recovering node's new tokens must start above all of
      * them.
      */
-    private void readGreatestTokensOfOtherNodes(TrackedNode node, Recovery recovery) {
+    private void readGreatestTokensOfOtherNodes(TrackedNode node, DataLossRecovery recovery) {
         recovery.isReadingTokensOfOtherNodes = true;
         recovery.greatestTokenByNode.clear();
         recovery.pendingReplies = nodes.size() - 1;
@@ -292,7 +292,7 @@ final class Quarantine {
         }
     }
 
-    private void onGreatestTokenReply(TrackedNode node, Recovery recovery, TrackedNode other, Reply reply) {
+    private void onGreatestTokenReply(TrackedNode node, DataLossRecovery recovery, TrackedNode other, Reply reply) {
         if (reply instanceof Reply.Admitted admitted) {
             recovery.greatestTokenByNode.merge(other.index, admitted.max(), Math::max);
         } else if (reply instanceof Reply.Forgotten dataLoss
@@ -309,7 +309,7 @@ final class Quarantine {
      * Ends the node's quarantine if enough other nodes have reported their greatest fencing token, or if the wait for
      * them has timed out. Otherwise a later status poll tries again.
      */
-    private void endQuarantineIfEnoughTokensRead(TrackedNode node, Recovery recovery) {
+    private void endQuarantineIfEnoughTokensRead(TrackedNode node, DataLossRecovery recovery) {
         int size = nodes.size();
         int responding = 1 + recovery.greatestTokenByNode.size() + recovery.otherNodesWithDataLossCount;
         if (recovery.greatestTokenByNode.size() >= rules.nodeReadsNeededForTokenFloor(size)) {
@@ -317,14 +317,14 @@ final class Quarantine {
         } else if (rules.mayEndQuarantineWithWallClockTokenFloor()
                 && recovery.quarantineTimer.mayEndWithWallClockTokenFloor(
                         responding < size ? 2 : 1, responding >= engine.quorum)) {
-            node.wallClockRecoveryCount++;
+            node.quarantinesEndedByWallClockCount++;
             status = nodes.stream().map(this::status).toList();
             endQuarantine(node, recovery, recovery.quarantineTimer.tokenFloorLeadOverWallClockMicros());
         }
         recovery.isReadingTokensOfOtherNodes = false;
     }
 
-    private void endQuarantine(TrackedNode node, Recovery recovery, long leadMicros) {
+    private void endQuarantine(TrackedNode node, DataLossRecovery recovery, long leadMicros) {
         long read = recovery.greatestTokenByNode.values().stream()
                 .mapToLong(Long::longValue)
                 .max()
@@ -381,8 +381,8 @@ final class Quarantine {
         private String statusReason = "status not known yet";
         private Optional<FailureCause> failureCause = Optional.empty();
         private @Nullable LastSeenDataGeneration lastSeenDataGeneration;
-        private @Nullable Recovery recovery;
-        private int wallClockRecoveryCount;
+        private @Nullable DataLossRecovery recovery;
+        private int quarantinesEndedByWallClockCount;
         private boolean isStatusRequestInFlight;
         private Environment.Timer pollTimer = () -> {};
 
@@ -404,7 +404,7 @@ final class Quarantine {
     }
 
     /** The recovery from one data loss of a node: its quarantine timer, and the tokens read from the other nodes. */
-    private static final class Recovery {
+    private static final class DataLossRecovery {
         private final Reply.Forgotten dataLoss;
         private final QuarantineTimer quarantineTimer;
         private final Map<Integer, Long> greatestTokenByNode = new HashMap<>();
@@ -412,7 +412,7 @@ final class Quarantine {
         private int pendingReplies;
         private int otherNodesWithDataLossCount;
 
-        Recovery(Reply.Forgotten dataLoss, QuarantineTimer timer) {
+        DataLossRecovery(Reply.Forgotten dataLoss, QuarantineTimer timer) {
             this.dataLoss = dataLoss;
             this.quarantineTimer = timer;
         }

@@ -16,7 +16,7 @@ final class QuarantineTimer {
 
     private final Engine engine;
     private final @Nullable EarlyAdmission earlyQuarantineEndPolicy;
-    private final Runnable onPossiblyOver;
+    private final Runnable onQuarantinePossiblyOver;
     private final Tick startedAt;
     private final Instant startedAtWallTime;
     private final long fullQuarantineNanos;
@@ -45,12 +45,12 @@ final class QuarantineTimer {
     /**
      * Starts the quarantine now.
      *
-     * @param onPossiblyOver runs when the quarantine may have ended
+     * @param onQuarantinePossiblyOver runs when the quarantine may have ended
      */
-    QuarantineTimer(Engine engine, @Nullable EarlyAdmission earlyQuarantineEndPolicy, Runnable onPossiblyOver) {
+    QuarantineTimer(Engine engine, @Nullable EarlyAdmission earlyQuarantineEndPolicy, Runnable onQuarantinePossiblyOver) {
         this.engine = engine;
         this.earlyQuarantineEndPolicy = earlyQuarantineEndPolicy;
-        this.onPossiblyOver = onPossiblyOver;
+        this.onQuarantinePossiblyOver = onQuarantinePossiblyOver;
         this.startedAt = engine.now();
         this.startedAtWallTime = Instant.EPOCH.plus(engine.environment.wallMicros(), ChronoUnit.MICROS);
         this.fullQuarantineNanos = engine.maxLeaseDuration.toNanos();
@@ -78,7 +78,7 @@ final class QuarantineTimer {
 
     private void setRequiredQuarantine(long nanos) {
         requiredQuarantineNanos = nanos;
-        engine.schedule(Math.max(1, addDriftMargin(nanos) - elapsedNanos()), onPossiblyOver);
+        engine.schedule(Math.max(1, addDriftMargin(nanos) - elapsedNanos()), onQuarantinePossiblyOver);
     }
 
     private long addDriftMargin(long nanos) {
@@ -118,7 +118,7 @@ final class QuarantineTimer {
             queryOperator(() -> earlyQuarantineEndPolicy.mayUseClock(watched), isAllowed -> {
                 wallClockTokenFloorPermission =
                         isAllowed ? WallClockTokenFloorPermission.ALLOWED : WallClockTokenFloorPermission.REFUSED;
-                onPossiblyOver.run();
+                onQuarantinePossiblyOver.run();
             });
         }
         return wallClockTokenFloorPermission == WallClockTokenFloorPermission.ALLOWED;

@@ -29,28 +29,28 @@ import org.jspecify.annotations.Nullable;
 final class QueuedWaiter implements LocalWaitQueue.Waiter {
 
     /** How much later each waiter tries than the one ahead of it. This is a few round trips. */
-    static final long DELAY_PER_RANK_NANOS = 2_000_000;
+    static final long ATTEMPT_DELAY_PER_QUEUE_RANK_NANOS = 2_000_000;
 
     /**
      * Caps the delay for the waiters ahead. They may be gone, because the nodes send no notification when a waiter
      * leaves.
      */
-    private static final long MAX_RANK_DELAY_NANOS = 64 * DELAY_PER_RANK_NANOS;
+    private static final long MAX_RANK_DELAY_NANOS = 64 * ATTEMPT_DELAY_PER_QUEUE_RANK_NANOS;
 
     /**
      * A waiter polls for its true rank in the queue when its own estimate drops to this value. The estimate may be too
      * low, because waiters that arrived earlier in other processes may have joined the Redis queue since the last poll.
      */
-    static final int RANK_THAT_TRIGGERS_POLL = 1;
+    static final int ESTIMATED_QUEUE_RANK_THAT_TRIGGERS_POLL = 1;
 
     /**
      * How long a lower-priority waiter delays its attempt if it is first in the queue. This usually leaves time for the
      * responses to a last poll, which would show a higher-priority waiter that has just joined.
      */
-    private static final long FIRST_IN_QUEUE_ATTEMPT_DELAY_NANOS = 12 * DELAY_PER_RANK_NANOS;
+    private static final long FIRST_IN_QUEUE_ATTEMPT_DELAY_NANOS = 12 * ATTEMPT_DELAY_PER_QUEUE_RANK_NANOS;
 
     /** Nodes remove a waiter from the queue after it has missed this many polls. */
-    private static final int MISSED_POLLS_UNTIL_EXPIRY = 3;
+    private static final int MISSED_POLLS_UNTIL_QUEUE_ENTRY_EXPIRES = 3;
 
     /** The poll interval grows by one base interval for each group of this many waiters ahead. */
     private static final int WAITERS_PER_EXTRA_POLL_INTERVAL = 32;
@@ -113,7 +113,7 @@ final class QueuedWaiter implements LocalWaitQueue.Waiter {
      * How long this waiter leaves a free lock to waiters with a higher priority or a better preference, before it tries
      * itself.
      */
-    private long headStartForOthersNanos;
+    private long headStartForPreferredWaitersNanos;
 
     private int preferenceRank;
     private final BitSet nodesWithFailedPoll = new BitSet(0);
@@ -140,7 +140,7 @@ final class QueuedWaiter implements LocalWaitQueue.Waiter {
             Observer observer) {
         this.contenderContext = contenderContext;
         this.engine = contenderContext.engine;
-        this.isTryLock = waitMode instanceof WaitMode.WhileVanished;
+        this.isTryLock = waitMode instanceof WaitMode.WhileHolderSeemsCrashed;
         this.waitsWithoutTimeout = waitMode instanceof WaitMode.Forever;
         this.lock = lock;
         this.slotName = slotName;
@@ -150,7 +150,7 @@ final class QueuedWaiter implements LocalWaitQueue.Waiter {
         this.queueRanksByNode = new int[engine.nodeCount()];
         this.lastRenewalNotificationAtByNode = new @Nullable Tick[engine.nodeCount()];
         this.lastSeenAttemptIdsByNode = new String[engine.nodeCount()];
-        Arrays.fill(lastSeenAttemptIdsByNode, LockRecord.FREE);
+        Arrays.fill(lastSeenAttemptIdsByNode, LockRecord.FREE_LOCK_ATTEMPT_ID);
         this.batchedPollTask = engine.batcher.newBatchableTask(this::pollInBatch);
     }
 
@@ -162,13 +162,13 @@ final class QueuedWaiter implements LocalWaitQueue.Waiter {
      * Whether this waiter yields to waiters with a higher priority or a better preference, even if they arrive later.
      */
     boolean yieldsToHigherPriorityWaiters() {
-        return headStartForOthersNanos > 0;
+        return headStartForPreferredWaitersNanos > 0;
     }
 
     /** Changes the waiter's id, and with it its queue position. The waiter keeps its subscriptions and observations. */
     void changePosition(String id, Standing standing, int newPreference) {
         String before = waiterId;
-        headStartForOthersNanos = standing.headStartForOthersNanos(newPreference);
+        headStartForPreferredWaitersNanos = standing.headStartForPreferredWaitersNanos(newPreference);
         preferenceRank = Math.clamp(newPreference, 0, Standing.LAST_PREFERENCE);
         waiterId = id;
         if (isInRedisQueue) {
@@ -230,7 +230,7 @@ final class QueuedWaiter implements LocalWaitQueue.Waiter {
     RecordWatch enterLocalQueue(RecordWatch watch, Tick since) {
         LocalWaitQueue in = localQueue;
         if (in == null) {
-            in = contenderContext.getOrCreateLocalQueue(new LocalWaitQueue.Key(slotName, isTryLock), watch, since);
+            in = contenderContext.getOrCreateLocalQueue(new LocalWaitQueue.QueueKey(slotName, isTryLock), watch, since);
             in.enter(this);
             localQueue = in;
             engine.runAfterTask(() -> contenderContext.observer.joinedQueue(lock.name()));
@@ -305,7 +305,7 @@ final class QueuedWaiter implements LocalWaitQueue.Waiter {
     private void schedulePollWhileUnsubscribed(long handover) {
         int before = rank();
         long interval = Math.min(
-                before * Math.clamp(handover / 2, DELAY_PER_RANK_NANOS / 2, DELAY_PER_RANK_NANOS),
+                before * Math.clamp(handover / 2, ATTEMPT_DELAY_PER_QUEUE_RANK_NANOS / 2, ATTEMPT_DELAY_PER_QUEUE_RANK_NANOS),
                 MAX_RANK_DELAY_NANOS);
         unsubscribedPollTimer = engine.schedule(interval, () -> {
             BitSet replied = new BitSet();
@@ -337,7 +337,7 @@ final class QueuedWaiter implements LocalWaitQueue.Waiter {
         // its subscriptions.
         in.leave(this);
         if (in.isEmpty()) {
-            contenderContext.removeLocalQueue(new LocalWaitQueue.Key(slotName, isTryLock));
+            contenderContext.removeLocalQueue(new LocalWaitQueue.QueueKey(slotName, isTryLock));
         }
         if (isInRedisQueue) {
             leaveRedisQueue();
@@ -366,11 +366,11 @@ final class QueuedWaiter implements LocalWaitQueue.Waiter {
     long attemptDelayNanos() {
         // A try-lock adds one, because its rank omits the waiters that have joined since its last poll.
         long ahead = rank() + (isTryLock ? 1L : 0);
-        long turn = Math.min(ahead * DELAY_PER_RANK_NANOS, MAX_RANK_DELAY_NANOS);
+        long rankDelayNanos = Math.min(ahead * ATTEMPT_DELAY_PER_QUEUE_RANK_NANOS, MAX_RANK_DELAY_NANOS);
         boolean isFirst = ahead == 0 && nodesWithFreshRank.cardinality() >= engine.quorum;
         return yieldsToHigherPriorityWaiters()
-                ? turn + (isFirst ? FIRST_IN_QUEUE_ATTEMPT_DELAY_NANOS : headStartForOthersNanos)
-                : turn;
+                ? rankDelayNanos + (isFirst ? FIRST_IN_QUEUE_ATTEMPT_DELAY_NANOS : headStartForPreferredWaitersNanos)
+                : rankDelayNanos;
     }
 
     /** How many waiters are ahead of this one: the median of the ranks on all nodes. */
@@ -383,7 +383,7 @@ final class QueuedWaiter implements LocalWaitQueue.Waiter {
     /** Polls all nodes as part of this batch, and schedules the next periodic poll. */
     private void pollInBatch(Batch round) {
         cancelNextPoll();
-        double jitter = 0.75 + round.sharedRandom() / 2;
+        double jitter = 0.75 + round.sharedJitterFraction() / 2;
         // Waiters far back poll less often: each poll makes the node count all waiters, and only the first ones must
         // detect a crashed holder quickly. Overloaded nodes get fewer polls too.
         int steps = (int) Math.min(
@@ -394,8 +394,8 @@ final class QueuedWaiter implements LocalWaitQueue.Waiter {
         pollIntervalNanos = timing.pollEvery() * (1 + steps);
         long next = (long) (pollIntervalNanos * jitter);
         if (isNotifiedOfRenewals(round.startedAt)) {
-            long latest = MISSED_POLLS_UNTIL_EXPIRY * timing.pollEvery() - QUEUE_ENTRY_EXPIRY_MARGIN_NANOS;
-            next = Math.max(next, (long) (latest * (1 - round.sharedRandom() / 10)));
+            long latest = MISSED_POLLS_UNTIL_QUEUE_ENTRY_EXPIRES * timing.pollEvery() - QUEUE_ENTRY_EXPIRY_MARGIN_NANOS;
+            next = Math.max(next, (long) (latest * (1 - round.sharedJitterFraction() / 10)));
         }
         nextPollTimer = engine.schedule(next, () -> batchedPollTask.runBatch(engine.now()));
         batchedPollTask.schedulePoll(round.startedAt, next);
@@ -448,7 +448,7 @@ final class QueuedWaiter implements LocalWaitQueue.Waiter {
         if (isInRedisQueue) {
             removeOutdatedIdFromRedisQueue();
             lastSentWaiterId = waiterId;
-            long ttlMillis = MISSED_POLLS_UNTIL_EXPIRY * pollIntervalNanos / 1_000_000;
+            long ttlMillis = MISSED_POLLS_UNTIL_QUEUE_ENTRY_EXPIRES * pollIntervalNanos / 1_000_000;
             BitSet responded = nodesWithFreshRank;
             engine.send(node, new Request.Observe(slotName, waiterId, ttlMillis), reply -> {
                 if (reply instanceof Reply.Observed) {
@@ -483,7 +483,7 @@ final class QueuedWaiter implements LocalWaitQueue.Waiter {
             if (rank() < before) {
                 onMovedUpInQueue();
             }
-            if (queueRanksByNode[node] == RANK_THAT_TRIGGERS_POLL) {
+            if (queueRanksByNode[node] == ESTIMATED_QUEUE_RANK_THAT_TRIGGERS_POLL) {
                 poll(node);
             }
         }

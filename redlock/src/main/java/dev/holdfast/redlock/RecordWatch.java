@@ -27,7 +27,7 @@ final class RecordWatch {
      * The holder's last observed renewal happened after this time, which is when the node last showed the previous
      * record. Null if no renewal was observed.
      */
-    private @Nullable Tick lastRenewalNotBefore;
+    private @Nullable Tick earliestPossibleLastRenewalTime;
 
     RecordWatch(SafetyRules rules, int nodes) {
         this.rules = rules;
@@ -49,7 +49,7 @@ final class RecordWatch {
                 && shownBefore != null
                 && before.record().attempt().equals(record.attempt())
                 && before.record().operation() != record.operation()) {
-            lastRenewalNotBefore = shownBefore;
+            earliestPossibleLastRenewalTime = shownBefore;
         }
         observationsByNode[node] = rules.updateObservation(before, record, now);
         tokensByNode[node] = nodeToken;
@@ -77,11 +77,11 @@ final class RecordWatch {
     Request.Witness leaseExpiryEvidence(int node, Tick now) {
         Observation at = observationsByNode[node];
         return at == null || at.record().isFree()
-                ? Request.Witness.NOTHING
+                ? Request.Witness.NO_EXPIRY_EVIDENCE
                 : new Request.Witness(
                         at.record().attempt(),
                         at.record().operation(),
-                        rules.contenderElapsedNanos(at.unchangedSince(), now) / 1_000_000);
+                        rules.elapsedNanosOnContendersSlowestClock(at.unchangedSince(), now) / 1_000_000);
     }
 
     /**
@@ -101,7 +101,7 @@ final class RecordWatch {
                             : Math.max(
                                     0,
                                     at.record().leaseMillis() * 1_000_000
-                                            - rules.contenderElapsedNanos(at.unchangedSince(), now));
+                                            - rules.elapsedNanosOnContendersSlowestClock(at.unchangedSince(), now));
         }
         Arrays.sort(left);
         return left[quorum - 1];
@@ -115,7 +115,7 @@ final class RecordWatch {
 
     /** Whether any node showed a renewal of the record since {@code from}. */
     boolean sawRenewal(Tick from) {
-        return lastRenewalNotBefore != null && lastRenewalNotBefore.leastSince(from) >= 0;
+        return earliestPossibleLastRenewalTime != null && earliestPossibleLastRenewalTime.leastSince(from) >= 0;
     }
 
     /** The id of the attempt that holds the lock on a quorum of nodes, by the observations since {@code from}. */
@@ -124,7 +124,7 @@ final class RecordWatch {
             Observation at = observationSince(node, from);
             if (at != null
                     && at.record().isHeld()
-                    && countNodesShowing(at.record().attempt(), from, 0) >= quorum) {
+                    && countNodesShowingAttempt(at.record().attempt(), from, 0) >= quorum) {
                 return Optional.of(at.record().attempt());
             }
         }
@@ -139,7 +139,7 @@ final class RecordWatch {
         return holderAttemptId(from).map(attempt -> {
             long token = 0;
             for (int node = 0; node < observationsByNode.length && token == 0; node++) {
-                token = tokensByNode[node] > 0 && countNodesShowing(attempt, from, tokensByNode[node]) >= quorum
+                token = tokensByNode[node] > 0 && countNodesShowingAttempt(attempt, from, tokensByNode[node]) >= quorum
                         ? tokensByNode[node]
                         : 0;
             }
@@ -184,7 +184,7 @@ final class RecordWatch {
     }
 
     /** Counts the nodes that show this attempt with this fencing token. The token 0 matches any token. */
-    private int countNodesShowing(String attempt, Tick from, long nodeToken) {
+    private int countNodesShowingAttempt(String attempt, Tick from, long nodeToken) {
         int nodes = 0;
         for (int node = 0; node < observationsByNode.length; node++) {
             Observation at = observationSince(node, from);

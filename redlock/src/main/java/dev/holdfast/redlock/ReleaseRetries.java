@@ -34,7 +34,7 @@ final class ReleaseRetries {
      * earlier acquire or renew request of the same attempt got no response. A stalled node or a proxy may still deliver
      * that request after the release, which would recreate the lock record.
      */
-    private static final List<Duration> REPEAT_DELAYS_AFTER_CONFIRMATION =
+    private static final List<Duration> CONFIRMED_RELEASE_RESEND_DELAYS =
             List.of(Duration.ofMillis(300), Duration.ofSeconds(5));
 
     private final Engine engine;
@@ -66,7 +66,7 @@ final class ReleaseRetries {
                     attemptId,
                     Math.min(MAX_BACKOFF_NANOS, timing.operationTimeout()),
                     release,
-                    isInDoubt ? 0 : REPEAT_DELAYS_AFTER_CONFIRMATION.size());
+                    isInDoubt ? 0 : CONFIRMED_RELEASE_RESEND_DELAYS.size());
             retriesByAttempt.put(attemptId, retry);
             if (retriesByAttempt.size() > MAX_PENDING_RELEASES) {
                 drop(retriesByAttempt.firstEntry().getValue());
@@ -93,8 +93,8 @@ final class ReleaseRetries {
         if (isNodeFailing) {
             startBackoff(retry.backoffNanos);
             enqueue(retry);
-        } else if (retry.confirmationCount < REPEAT_DELAYS_AFTER_CONFIRMATION.size()) {
-            long delay = REPEAT_DELAYS_AFTER_CONFIRMATION
+        } else if (retry.confirmationCount < CONFIRMED_RELEASE_RESEND_DELAYS.size()) {
+            long delay = CONFIRMED_RELEASE_RESEND_DELAYS
                     .get(retry.confirmationCount++)
                     .toNanos();
             retry.timer = engine.schedule(delay, () -> enqueue(retry));

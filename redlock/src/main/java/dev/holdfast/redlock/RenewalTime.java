@@ -14,7 +14,7 @@ final class RenewalTime {
      * Sequence numbers from this value on encode a time. Smaller ones count requests, and sidecars up to version 0.0.5
      * write only those.
      */
-    private static final long MIN_TIME_ENCODING_SEQUENCE_NUMBER = SafetyRules.SEQUENCE_GAP_ON_RESUME / 4;
+    private static final long MIN_SEQUENCE_NUMBER_THAT_ENCODES_TIME = SafetyRules.SEQUENCE_GAP_ON_RESUME / 4;
 
     /**
      * The longest time that can be encoded, about two months. The limit keeps sequence numbers well below the gap that
@@ -28,14 +28,14 @@ final class RenewalTime {
     static long nextSequenceNumber(long last, long token, long wallMicros) {
         long units = Math.clamp((wallMicros - token) / TIME_UNIT_MICROS, 0, MAX_ENCODABLE_TIME_UNITS);
         return Math.max(
-                last + 1, last - last % SafetyRules.SEQUENCE_GAP_ON_RESUME + MIN_TIME_ENCODING_SEQUENCE_NUMBER + units);
+                last + 1, last - last % SafetyRules.SEQUENCE_GAP_ON_RESUME + MIN_SEQUENCE_NUMBER_THAT_ENCODES_TIME + units);
     }
 
     /** Returns the wall time in microseconds at which the holder of this token wrote the record. */
     static long lastRenewalWallMicros(LockRecord record, long token, int nodes) {
         long sequenceNumber = record.operation() % SafetyRules.SEQUENCE_GAP_ON_RESUME;
-        if (sequenceNumber >= MIN_TIME_ENCODING_SEQUENCE_NUMBER) {
-            return token + (sequenceNumber - MIN_TIME_ENCODING_SEQUENCE_NUMBER) * TIME_UNIT_MICROS;
+        if (sequenceNumber >= MIN_SEQUENCE_NUMBER_THAT_ENCODES_TIME) {
+            return token + (sequenceNumber - MIN_SEQUENCE_NUMBER_THAT_ENCODES_TIME) * TIME_UNIT_MICROS;
         }
         // This sequence number encodes no time, and only counts requests. Estimate the time from it: a holder sends one
         // request to each node in each third of a lease. Extra renewals make the estimate later than the true time.

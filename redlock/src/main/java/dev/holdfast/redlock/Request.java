@@ -200,6 +200,6 @@ public sealed interface Request {
      * @hidden
      */
     record Witness(String attempt, long operation, long millis) {
-        static final Witness NOTHING = new Witness("", 0, 0);
+        static final Witness NO_EXPIRY_EVIDENCE = new Witness("", 0, 0);
     }
 }

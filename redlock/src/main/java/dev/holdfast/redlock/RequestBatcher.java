@@ -44,7 +44,7 @@ final class RequestBatcher {
     private static final long ANY_PERIOD = 0;
 
     private final Environment environment;
-    private final Serial tasks;
+    private final Serial serialExecutor;
     private final Tick timeOrigin;
 
     /**
@@ -57,7 +57,7 @@ final class RequestBatcher {
 
     RequestBatcher(Environment environment, Serial tasks) {
         this.environment = environment;
-        this.tasks = tasks;
+        this.serialExecutor = tasks;
         this.timeOrigin = environment.now();
     }
 
@@ -92,7 +92,7 @@ final class RequestBatcher {
         final Tick startedAt;
 
         private final Map<Long, Integer> taskCountByPeriod = new HashMap<>();
-        private double sharedRandom = -1;
+        private double sharedJitterFraction = -1;
 
         private Batch(Tick startedAt, List<BatchableTask> participants) {
             this.startedAt = startedAt;
@@ -103,11 +103,11 @@ final class RequestBatcher {
          * Returns a random number from 0 to below 1. It is the same for all tasks of this batch, so that jitter does
          * not split the batch.
          */
-        double sharedRandom() {
-            if (sharedRandom < 0) {
-                sharedRandom = environment.random().nextDouble();
+        double sharedJitterFraction() {
+            if (sharedJitterFraction < 0) {
+                sharedJitterFraction = environment.random().nextDouble();
             }
-            return sharedRandom;
+            return sharedJitterFraction;
         }
     }
 
@@ -170,7 +170,7 @@ final class RequestBatcher {
 
         /** Unschedules this task, so that no batch includes it until it is scheduled again. */
         void cancel() {
-            assert tasks.inTask();
+            assert serialExecutor.inTask();
             PeriodGroup in = periodGroup;
             if (in == null) {
                 return;

@@ -96,7 +96,7 @@ public final class Roster implements AutoCloseable {
         private final Map<String, Long> entries = new TreeMap<>();
         private int pendingReplies = engine.nodeCount();
         private int nodesThatReturnedEntriesCount;
-        private int quarantinedNodesThatStoredCount;
+        private int quarantinedNodesThatStoredEntryCount;
         private boolean isDecided;
 
         QuorumRead(Consumer<Optional<Map<String, Long>>> onRead, Runnable onStored) {
@@ -113,20 +113,20 @@ public final class Roster implements AutoCloseable {
                 listed.entries().forEach((entry, left) -> entries.merge(entry, left, Math::max));
                 nodesThatReturnedEntriesCount++;
             } else if (reply.equals(Reply.NoVote.STORED)) {
-                quarantinedNodesThatStoredCount++;
+                quarantinedNodesThatStoredEntryCount++;
             }
             if (nodesThatReturnedEntriesCount >= engine.quorum) {
-                decide(() -> onRead.accept(Optional.of(entries)));
+                finishWithCallback(() -> onRead.accept(Optional.of(entries)));
             } else if (nodesThatReturnedEntriesCount + pendingReplies < engine.quorum
-                    && nodesThatReturnedEntriesCount + quarantinedNodesThatStoredCount >= engine.quorum) {
-                decide(onStored);
-            } else if (nodesThatReturnedEntriesCount + quarantinedNodesThatStoredCount + pendingReplies
+                    && nodesThatReturnedEntriesCount + quarantinedNodesThatStoredEntryCount >= engine.quorum) {
+                finishWithCallback(onStored);
+            } else if (nodesThatReturnedEntriesCount + quarantinedNodesThatStoredEntryCount + pendingReplies
                     < engine.quorum) {
-                decide(() -> onRead.accept(Optional.empty()));
+                finishWithCallback(() -> onRead.accept(Optional.empty()));
             }
         }
 
-        private void decide(Runnable callback) {
+        private void finishWithCallback(Runnable callback) {
             isDecided = true;
             engine.runCallback(callback);
         }

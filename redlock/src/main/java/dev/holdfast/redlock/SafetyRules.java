@@ -19,7 +19,7 @@ class SafetyRules {
      * Wall clock readings from this value on are ignored, so that one wrong clock cannot exhaust the range of fencing
      * tokens. 2^52 µs is in the year 2112.
      */
-    static final long IMPLAUSIBLE_WALL_MICROS = 1L << 52;
+    static final long MIN_IMPLAUSIBLE_WALL_CLOCK_MICROS = 1L << 52;
 
     /** How many sequence numbers a resumed lease skips. See {@link #sequenceNumberAfterResume}. */
     static final long SEQUENCE_GAP_ON_RESUME = 1L << 30;
@@ -70,7 +70,7 @@ class SafetyRules {
     /**
      * The holder measures elapsed time with its fastest clock, so one correct clock is enough to end the lease in time.
      */
-    long holderElapsedNanos(Tick from, Tick now) {
+    long elapsedNanosOnHoldersFastestClock(Tick from, Tick now) {
         return now.mostSince(from);
     }
 
@@ -78,16 +78,16 @@ class SafetyRules {
      * Returns the nanoseconds until the validity granted to the application expires. A lease is not released before
      * then, unless its application has stopped. The slowest clock decides, because the application may use any of them.
      */
-    long remainingGrantedValidityNanos(Tick promisedUntil, Tick now) {
-        return -now.leastSince(promisedUntil);
+    long remainingGrantedValidityNanos(Tick validUntil, Tick now) {
+        return -now.leastSince(validUntil);
     }
 
     /**
      * The granted validity must not be extended once a hand-over has begun. Otherwise an application that keeps polling
      * would delay the hand-over forever.
      */
-    boolean mayExtendGrantedValidity(boolean promising) {
-        return promising;
+    boolean mayExtendGrantedValidity(boolean isExtendable) {
+        return isExtendable;
     }
 
     /**
@@ -127,7 +127,7 @@ class SafetyRules {
      * trip. It is also at least the wall clock, so that tokens increase even after all nodes have lost their data.
      */
     long proposedToken(long largestSeen, long wallMicros) {
-        return Math.max(largestSeen + 1, wallMicros < IMPLAUSIBLE_WALL_MICROS ? wallMicros : 0);
+        return Math.max(largestSeen + 1, wallMicros < MIN_IMPLAUSIBLE_WALL_CLOCK_MICROS ? wallMicros : 0);
     }
 
     /** Every change of the record restarts the timing of its lease, from when the reply with that change arrives. */
@@ -139,7 +139,7 @@ class SafetyRules {
      * A contender measures elapsed time with its slowest clock, so one correct clock is enough to make it wait for the
      * whole lease.
      */
-    long contenderElapsedNanos(Tick since, Tick now) {
+    long elapsedNanosOnContendersSlowestClock(Tick since, Tick now) {
         return now.leastSince(since);
     }
 
@@ -190,7 +190,7 @@ class SafetyRules {
 
     /** After a data loss, a node's fencing tokens start above every token that a client may have received. */
     long tokenFloor(long largestRead, long ownMax, long wallMicros) {
-        long clock = wallMicros < IMPLAUSIBLE_WALL_MICROS ? wallMicros : 0;
+        long clock = wallMicros < MIN_IMPLAUSIBLE_WALL_CLOCK_MICROS ? wallMicros : 0;
         return Math.max(largestRead, Math.max(ownMax, clock));
     }
 
@@ -291,8 +291,8 @@ class SafetyRules {
      * A new node set may start only after every Kubernetes cluster has confirmed that it reaches the same Redis
      * servers. Otherwise a cluster could be using other servers unnoticed.
      */
-    boolean haveAllClustersConfirmed(int signed, int clusters) {
-        return signed == clusters;
+    boolean haveAllClustersConfirmed(int confirmedClusterCount, int clusters) {
+        return confirmedClusterCount == clusters;
     }
 
     /**
@@ -300,8 +300,8 @@ class SafetyRules {
      * changed. It does unless a cluster was added. That cluster may have used other servers until now, so the
      * quarantine must restart.
      */
-    boolean isBootstrapAgreementStillValid(List<String> asked, List<String> clusters) {
-        return asked.containsAll(clusters);
+    boolean isBootstrapAgreementStillValid(List<String> agreedClusters, List<String> clusters) {
+        return agreedClusters.containsAll(clusters);
     }
 
     /**

@@ -40,7 +40,7 @@ record SavedLease(
         GrantedValidity grantedValidity,
         List<@Nullable Acknowledgement> acknowledgements,
         Optional<Tick> keepForEndsAt,
-        String note) {
+        String callerState) {
 
     byte[] toBytes() {
         ByteArrayOutputStream bytes = new ByteArrayOutputStream(512);
@@ -68,7 +68,7 @@ record SavedLease(
             if (keepForEndsAt.isPresent()) {
                 write(out, keepForEndsAt.get());
             }
-            out.writeUTF(note);
+            out.writeUTF(callerState);
         } catch (IOException e) {
             throw new UncheckedIOException(e); // Cannot happen: no string is too long, and the stream is in memory.
         }
@@ -133,13 +133,13 @@ record SavedLease(
     }
 
     private static Voter readVoter(DataInput in) throws IOException {
-        int place = in.readUnsignedByte();
+        int nodeIndex = in.readUnsignedByte();
         String generation = in.readUTF();
         List<Member> members = new ArrayList<>();
         for (int left = in.readUnsignedByte(); left > 0; left--) {
             members.add(new Member(in.readLong(), in.readUTF()));
         }
-        return new Voter(place, generation, new Members(members));
+        return new Voter(nodeIndex, generation, new Members(members));
     }
 
     private static Tick readTick(DataInput in) throws IOException {

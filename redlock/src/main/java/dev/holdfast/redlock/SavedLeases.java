@@ -70,9 +70,9 @@ public final class SavedLeases implements AutoCloseable {
         this.directoryLock = directoryLock;
         for (byte[] bytes : earlier) {
             SavedLease.fromBytes(bytes).ifPresent(lease -> {
-                LeaseFile.FileEntry place = file.newFileEntry();
-                place.write(bytes);
-                loadedLeases.add(new LoadedLease(lease, place));
+                LeaseFile.FileEntry fileEntry = file.newFileEntry();
+                fileEntry.write(bytes);
+                loadedLeases.add(new LoadedLease(lease, fileEntry));
             });
         }
     }

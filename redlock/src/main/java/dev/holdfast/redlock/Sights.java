@@ -30,7 +30,7 @@ public final class Sights {
 
     private static final String UNCONFIRMED_REASON = "another Redis node does not record this server as a member yet";
 
-    static final String IN_USE_REASON =
+    static final String NODE_INDEX_IN_USE_REASON =
             "another server has this place and was in use a moment ago; if this lasts, stop that"
                     + " server, and check that the address leads to the same server everywhere";
 
@@ -63,7 +63,7 @@ public final class Sights {
         return switch (probeResultAt(place).status()) {
             case Reply.Admitted _ when acceptedVoter(place).isPresent() -> "";
             case Reply.Admitted _ -> failureCause(place).isPresent() ? REPLACED_REASON : UNCONFIRMED_REASON;
-            case Reply.Forgotten _ when isInUseByAnotherServer(place) -> IN_USE_REASON;
+            case Reply.Forgotten _ when isInUseByAnotherServer(place) -> NODE_INDEX_IN_USE_REASON;
             case Reply.Forgotten _
             when hasEnoughVotersToReplaceServer() -> "in quarantine, as it may have lost its data";
             case Reply.Forgotten _
@@ -86,8 +86,8 @@ public final class Sights {
                 : voter(place).filter(this::isReplaced).map(_ -> FailureCause.REPLACED);
     }
 
-    Sight probeResultAt(int place) {
-        return probeResults.get(place);
+    Sight probeResultAt(int nodeIndex) {
+        return probeResults.get(nodeIndex);
     }
 
     private IntStream nodeIndexes() {
@@ -98,10 +98,10 @@ public final class Sights {
         return probeResults.stream().filter(sight -> !sight.generation().isEmpty());
     }
 
-    private Optional<Voter> voter(int place) {
-        Sight sight = probeResultAt(place);
+    private Optional<Voter> voter(int nodeIndex) {
+        Sight sight = probeResultAt(nodeIndex);
         return sight.status() instanceof Reply.Admitted admitted
-                ? Optional.of(new Voter(place, admitted.generation(), sight.members()))
+                ? Optional.of(new Voter(nodeIndex, admitted.generation(), sight.members()))
                 : Optional.empty();
     }
 
@@ -140,8 +140,8 @@ public final class Sights {
      * Returns the server at this node index if it has left quarantine, but its votes do not count because the other
      * servers' member lists disagree.
      */
-    Optional<Voter> voterWithDisputedMembership(int place) {
-        return voter(place).filter(_ -> acceptedVoter(place).isEmpty());
+    Optional<Voter> voterWithDisputedMembership(int nodeIndex) {
+        return voter(nodeIndex).filter(_ -> acceptedVoter(nodeIndex).isEmpty());
     }
 
     /**
@@ -164,8 +164,8 @@ public final class Sights {
     }
 
     /** Returns the server at this node index if its votes count. */
-    Optional<Voter> acceptedVoter(int place) {
-        return acceptedVotersByNode.get(place);
+    Optional<Voter> acceptedVoter(int nodeIndex) {
+        return acceptedVotersByNode.get(nodeIndex);
     }
 
     /**
@@ -179,24 +179,24 @@ public final class Sights {
     }
 
     /** Whether some process has recently used a different server for this node index. */
-    boolean isInUseByAnotherServer(int place) {
-        String generation = probeResultAt(place).generation();
+    boolean isInUseByAnotherServer(int nodeIndex) {
+        String generation = probeResultAt(nodeIndex).generation();
         return resultsWithResponse()
-                .anyMatch(sight -> sight.inUse().contains(place)
-                        && !sight.members().memberAt(place).generation().equals(generation));
+                .anyMatch(sight -> sight.inUse().contains(nodeIndex)
+                        && !sight.members().memberAt(nodeIndex).generation().equals(generation));
     }
 
     /** For each node index, the newest member that any server records. */
     Members latestMembers() {
         return resultsWithResponse()
                 .map(Sight::members)
-                .reduce(Members.unrecorded(probeResults.size()), Members::merge);
+                .reduce(Members.withNoRecordedMembers(probeResults.size()), Members::merge);
     }
 
     /** Whether no server records a different member with the same epoch for this node index. */
-    boolean isUniqueInEpoch(int place, Member member) {
+    boolean isOnlyMemberRecordedForItsEpoch(int nodeIndex, Member member) {
         return resultsWithResponse()
-                .map(sight -> sight.members().memberAt(place))
+                .map(sight -> sight.members().memberAt(nodeIndex))
                 .allMatch(recorded -> recorded.turn() != member.turn() || recorded.equals(member));
     }
 
@@ -208,7 +208,7 @@ public final class Sights {
         return acceptedVotersByNode.stream()
                 .flatMap(Optional::stream)
                 .map(Voter::members)
-                .reduce(Members.unrecorded(probeResults.size()), Members::merge);
+                .reduce(Members.withNoRecordedMembers(probeResults.size()), Members::merge);
     }
 
     /** For each node index, the generation of the member that this process reaches. See {@link Look#reached}. */

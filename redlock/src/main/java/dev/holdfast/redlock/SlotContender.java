@@ -167,7 +167,7 @@ final class SlotContender {
         String waiterId = switch (waitMode) {
             case WaitMode.NoWait _ -> "";
             case WaitMode.Timed _, WaitMode.Forever _ -> claimRegistry.newWaiterId(queueArrivalWallMicros);
-            case WaitMode.WhileVanished _ -> claimRegistry.newWaiterIdAtEndOfQueue();
+            case WaitMode.WhileHolderSeemsCrashed _ -> claimRegistry.newWaiterIdAtEndOfQueue();
         };
         this.recordWatch = new RecordWatch(engine.rules, engine.nodeCount());
         this.startedAt = startedAt;
@@ -185,12 +185,12 @@ final class SlotContender {
     /** Moves the waiter to the queue position of this priority and preference. See {@link Contender#stand}. */
     void setPriority(Standing standing, int preference, boolean isRequestingLock) {
         engine.run(() -> {
-            if (timeoutNanos > 0 && waitPolicy.usesPriority()) {
-                long place = standing.queuePosition(queueArrivalWallMicros, preference);
+            if (timeoutNanos > 0 && waitPolicy.ordersQueueByPriority()) {
+                long queuePosition = standing.queuePosition(queueArrivalWallMicros, preference);
                 queuedWaiter.changePosition(
                         isRequestingLock
-                                ? claimRegistry.newRequestingWaiterId(place)
-                                : claimRegistry.newWaiterId(place),
+                                ? claimRegistry.newRequestingWaiterId(queuePosition)
+                                : claimRegistry.newWaiterId(queuePosition),
                         standing,
                         preference);
             }
@@ -346,8 +346,8 @@ final class SlotContender {
         lastRefusal = refusal;
         // An attempt can fail although the lock looks free, for example if the quorum was too slow. Back off in that
         // case, or the next attempt would follow at once.
-        boolean looksFree = recordWatch.nanosUntilAcquirable(queuedWaiter.waiterId(), startedAt, engine.now()) == 0;
-        if (refusal instanceof Acquisition.Contended || (refusal instanceof Acquisition.NoQuorum && looksFree)) {
+        boolean appearsAcquirable = recordWatch.nanosUntilAcquirable(queuedWaiter.waiterId(), startedAt, engine.now()) == 0;
+        if (refusal instanceof Acquisition.Contended || (refusal instanceof Acquisition.NoQuorum && appearsAcquirable)) {
             startBackoff(roundTripNanos);
         } else {
             consecutiveSplitVotes = 0;
@@ -401,12 +401,12 @@ final class SlotContender {
         cancelNextAction();
         Tick now = engine.now();
         long until = recordWatch.nanosUntilAcquirable(queuedWaiter.waiterId(), startedAt, now);
-        if (until > 0 && waitPolicy.shouldStopWhileUnavailable(recordWatch)) {
+        if (until > 0 && waitPolicy.shouldGiveUpWhileLockUnavailable(recordWatch)) {
             retryOrGiveUp(Attempt.determineRefusal(engine, recordWatch, startedAt, Duration.ofNanos(until))
                     .orElse(lastRefusal));
             return;
         }
-        if (until == 0 && waitPolicy.shouldStopWhenAvailable(recordWatch)) {
+        if (until == 0 && waitPolicy.shouldGiveUpAlthoughLockAvailable(recordWatch)) {
             finish(lastRefusal);
             return;
         }
@@ -458,7 +458,7 @@ final class SlotContender {
      */
     private void startBackoff(long roundTripNanos) {
         consecutiveSplitVotes = Math.min(consecutiveSplitVotes + 1, MAX_BACKOFF_EXPONENT);
-        long step = Math.max(roundTripNanos, QueuedWaiter.DELAY_PER_RANK_NANOS / 4);
+        long step = Math.max(roundTripNanos, QueuedWaiter.ATTEMPT_DELAY_PER_QUEUE_RANK_NANOS / 4);
         double steps = 1 + engine.environment.random().nextDouble() * (1 << consecutiveSplitVotes);
         backoffStartedAt = engine.now();
         backoffNanos = Math.min((long) (step * steps), timing.pollEvery());

@@ -100,7 +100,7 @@ public enum Standing {
     }
 
     /** Returns the nanoseconds for which a waiter leaves a free lock to the waiters ahead of it, which may be gone. */
-    long headStartForOthersNanos(int preference) {
+    long headStartForPreferredWaitersNanos(int preference) {
         return (long) (totalQueueOffsetSteps(preference) * HEAD_START_PER_STEP_NANOS);
     }
 

@@ -11,11 +11,11 @@ sealed interface WaitMode {
     /** The sentinel duration that selects {@link Forever}. */
     Duration FOREVER = Duration.ofNanos(Long.MAX_VALUE);
 
-    /** The sentinel duration that selects {@link WhileVanished}. */
-    Duration WHILE_VANISHED = FOREVER.minusNanos(1);
+    /** The sentinel duration that selects {@link WhileHolderSeemsCrashed}. */
+    Duration WHILE_HOLDER_SEEMS_CRASHED_SENTINEL = FOREVER.minusNanos(1);
 
-    /** The sentinel duration that selects {@link WhileVanished} with {@code onlyIfOverdue} set. */
-    Duration WHILE_OVERDUE = FOREVER.minusNanos(2);
+    /** The sentinel duration that selects {@link WhileHolderSeemsCrashed} with {@code onlyIfOverdue} set. */
+    Duration WHILE_HOLDER_OVERDUE_SENTINEL = FOREVER.minusNanos(2);
 
     /** The contender makes one attempt, and does not wait. */
     record NoWait() implements WaitMode {}
@@ -31,14 +31,14 @@ sealed interface WaitMode {
      *
      * @param onlyIfOverdue whether the contender gives up at once if the holder's lease is unexpired by the wall clock
      */
-    record WhileVanished(boolean onlyIfOverdue) implements WaitMode {}
+    record WhileHolderSeemsCrashed(boolean onlyIfOverdue) implements WaitMode {}
 
     static WaitMode of(Duration wait) {
         if (wait.compareTo(FOREVER) >= 0) {
             return new Forever();
         }
-        if (wait.equals(WHILE_VANISHED) || wait.equals(WHILE_OVERDUE)) {
-            return new WhileVanished(wait.equals(WHILE_OVERDUE));
+        if (wait.equals(WHILE_HOLDER_SEEMS_CRASHED_SENTINEL) || wait.equals(WHILE_HOLDER_OVERDUE_SENTINEL)) {
+            return new WhileHolderSeemsCrashed(wait.equals(WHILE_HOLDER_OVERDUE_SENTINEL));
         }
         return wait.isPositive() ? new Timed(wait.toNanos()) : new NoWait();
     }
@@ -48,7 +48,7 @@ sealed interface WaitMode {
         return switch (this) {
             case NoWait() -> 0;
             case Timed(var nanos) -> nanos;
-            case Forever _, WhileVanished _ -> Long.MAX_VALUE;
+            case Forever _, WhileHolderSeemsCrashed _ -> Long.MAX_VALUE;
         };
     }
 }

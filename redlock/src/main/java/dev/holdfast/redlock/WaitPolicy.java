@@ -7,7 +7,7 @@ import java.util.OptionalLong;
  * The decisions of a {@link SlotContender} that depend on the caller's wait mode: how long to wait, and which
  * observations end the wait early.
  *
- * <p>{@link Standard} waits for any holder. The two try-lock policies, {@link WhileVanished} and {@link WhileOverdue},
+ * <p>{@link Standard} waits for any holder. The two try-lock policies, {@link WhileHolderSeemsCrashed} and {@link WhileHolderOverdue},
  * wait only for a holder that seems to have crashed. They remember what they have observed, so each contender needs its
  * own instance. Only engine tasks call a policy's methods.
  */
@@ -21,15 +21,15 @@ sealed interface WaitPolicy {
     static WaitPolicy of(WaitMode waitMode, Environment environment, LeaseTiming timing, Tick startedAt) {
         return switch (waitMode) {
             case WaitMode.NoWait _, WaitMode.Timed _, WaitMode.Forever _ -> new Standard();
-            case WaitMode.WhileVanished(var onlyIfOverdue) ->
+            case WaitMode.WhileHolderSeemsCrashed(var onlyIfOverdue) ->
                 onlyIfOverdue
-                        ? new WhileOverdue(environment, timing, startedAt)
-                        : new WhileVanished(environment, timing, startedAt);
+                        ? new WhileHolderOverdue(environment, timing, startedAt)
+                        : new WhileHolderSeemsCrashed(environment, timing, startedAt);
         };
     }
 
     /** Whether the contender's priority sets its position in the queue. Otherwise it stays behind all other waiters. */
-    boolean usesPriority();
+    boolean ordersQueueByPriority();
 
     /**
      * Whether a waiting contender uses the observations of the lock that this process's waiters share, instead of its
@@ -51,16 +51,16 @@ sealed interface WaitPolicy {
     OptionalLong computeTimeoutNanos(Acquisition lastRefusal, RecordWatch watch, String waiterId, Tick now);
 
     /** Whether the contender should stop waiting, given that the lock cannot be acquired yet. */
-    boolean shouldStopWhileUnavailable(RecordWatch watch);
+    boolean shouldGiveUpWhileLockUnavailable(RecordWatch watch);
 
     /** Whether the contender should stop waiting without another attempt, although the lock can be acquired now. */
-    boolean shouldStopWhenAvailable(RecordWatch watch);
+    boolean shouldGiveUpAlthoughLockAvailable(RecordWatch watch);
 
     /** The policy of an ordinary contender, which waits for any holder until the caller's timeout, if there is one. */
     final class Standard implements WaitPolicy {
 
         @Override
-        public boolean usesPriority() {
+        public boolean ordersQueueByPriority() {
             return true;
         }
 
@@ -85,12 +85,12 @@ sealed interface WaitPolicy {
         }
 
         @Override
-        public boolean shouldStopWhileUnavailable(RecordWatch watch) {
+        public boolean shouldGiveUpWhileLockUnavailable(RecordWatch watch) {
             return false;
         }
 
         @Override
-        public boolean shouldStopWhenAvailable(RecordWatch watch) {
+        public boolean shouldGiveUpAlthoughLockAvailable(RecordWatch watch) {
             return false;
         }
     }
@@ -99,7 +99,7 @@ sealed interface WaitPolicy {
      * The try-lock policy of {@link Contender#WHILE_VANISHED}. The contender waits for the current holder's lease to
      * expire, and stops as soon as it sees a renewal, another holder, or a lock that was released with {@code keepFor}.
      */
-    sealed class WhileVanished implements WaitPolicy {
+    sealed class WhileHolderSeemsCrashed implements WaitPolicy {
 
         final Environment environment;
         final LeaseTiming timing;
@@ -108,14 +108,14 @@ sealed interface WaitPolicy {
         /** The attempt id of the first holder that a quorum showed during the wait; empty until there is one. */
         Optional<String> firstHolderAttemptId = Optional.empty();
 
-        private WhileVanished(Environment environment, LeaseTiming timing, Tick startedAt) {
+        private WhileHolderSeemsCrashed(Environment environment, LeaseTiming timing, Tick startedAt) {
             this.environment = environment;
             this.timing = timing;
             this.startedAt = startedAt;
         }
 
         @Override
-        public boolean usesPriority() {
+        public boolean ordersQueueByPriority() {
             return false;
         }
 
@@ -155,12 +155,12 @@ sealed interface WaitPolicy {
         }
 
         @Override
-        public boolean shouldStopWhileUnavailable(RecordWatch watch) {
+        public boolean shouldGiveUpWhileLockUnavailable(RecordWatch watch) {
             return sawLiveHolder(watch) || watch.remainingKeepForMillis(startedAt, environment.wallMicros() / 1000) > 0;
         }
 
         @Override
-        public boolean shouldStopWhenAvailable(RecordWatch watch) {
+        public boolean shouldGiveUpAlthoughLockAvailable(RecordWatch watch) {
             return false;
         }
 
@@ -177,16 +177,16 @@ sealed interface WaitPolicy {
     }
 
     /**
-     * The try-lock policy of {@link Contender#WHILE_OVERDUE}. It adds two rules to {@link WhileVanished}: the contender
+     * The try-lock policy of {@link Contender#WHILE_OVERDUE}. It adds two rules to {@link WhileHolderSeemsCrashed}: the contender
      * does not wait for a holder whose lease is unexpired by the wall clock, and it does not acquire a lock that the
      * holder releases during the wait.
      */
-    final class WhileOverdue extends WhileVanished {
+    final class WhileHolderOverdue extends WhileHolderSeemsCrashed {
 
         /** Whether the first holder's entry stayed unchanged for a whole lease, so that its lease has expired. */
         private boolean firstHolderExpired;
 
-        private WhileOverdue(Environment environment, LeaseTiming timing, Tick startedAt) {
+        private WhileHolderOverdue(Environment environment, LeaseTiming timing, Tick startedAt) {
             super(environment, timing, startedAt);
         }
 
@@ -211,8 +211,8 @@ sealed interface WaitPolicy {
         }
 
         @Override
-        public boolean shouldStopWhileUnavailable(RecordWatch watch) {
-            return isLeaseUnexpiredOnFirstObservation(watch) || super.shouldStopWhileUnavailable(watch);
+        public boolean shouldGiveUpWhileLockUnavailable(RecordWatch watch) {
+            return isLeaseUnexpiredOnFirstObservation(watch) || super.shouldGiveUpWhileLockUnavailable(watch);
         }
 
         /**
@@ -221,7 +221,7 @@ sealed interface WaitPolicy {
          * contender keeps trying: a free lock then only means that competing contenders have split the votes.
          */
         @Override
-        public boolean shouldStopWhenAvailable(RecordWatch watch) {
+        public boolean shouldGiveUpAlthoughLockAvailable(RecordWatch watch) {
             if (firstHolderAttemptId.isEmpty() || firstHolderExpired) {
                 return false;
             }

@@ -21,11 +21,11 @@ import org.junit.jupiter.api.Test;
  */
 public abstract class LockNodeContract {
 
-    static final LockRecord NOT_HELD = new LockRecord(LockRecord.FREE, 0, 0);
+    static final LockRecord NOT_HELD = new LockRecord(LockRecord.FREE_LOCK_ATTEMPT_ID, 0, 0);
 
     private static final long KEEP = 3_600_000;
-    private static final String FREE = LockRecord.FREE;
-    private static final Request.Witness NOTHING = Request.Witness.NOTHING;
+    private static final String FREE = LockRecord.FREE_LOCK_ATTEMPT_ID;
+    private static final Request.Witness NOTHING = Request.Witness.NO_EXPIRY_EVIDENCE;
 
     /** Allows subclasses in other packages. */
     protected LockNodeContract() {}
@@ -476,7 +476,7 @@ public abstract class LockNodeContract {
         long began = System.nanoTime();
         assertThat(ask(new Request.Keep("a", "x@p", 7, millis))).isEqualTo(new Reply.Done());
 
-        LockRecord kept = new LockRecord(LockRecord.KEPT, 7, millis);
+        LockRecord kept = new LockRecord(LockRecord.KEEP_FOR_PERIOD_ATTEMPT_ID, 7, millis);
         assertThat(acquire("y@p", 9)).isEqualTo(new Reply.Held(kept, 5));
         assertThat(observe()).isEqualTo(new Reply.Observed(kept, 5, 0));
         Awaitility.await().until(() -> observe().equals(new Reply.Observed(NOT_HELD, 5, 0)));
@@ -486,7 +486,7 @@ public abstract class LockNodeContract {
 
     @Test
     void barRefusesEveryClientAndKeepsADisplacedLeaseUntilItHasExpired() {
-        LockRecord bar = new LockRecord(LockRecord.KEPT, 4_102_444_800_000L, 315_360_000_000L);
+        LockRecord bar = new LockRecord(LockRecord.KEEP_FOR_PERIOD_ATTEMPT_ID, 4_102_444_800_000L, 315_360_000_000L);
         bar("a", "bar");
         admit(3);
         assertThat(acquire("x@p", 5)).as("barred before the node voted").isEqualTo(new Reply.Held(bar, 3));

@@ -283,7 +283,7 @@ final class Checker {
         }
     }
 
-    /** A contender with {@link WaitMode.WhileVanished} has its result. */
+    /** A contender with {@link WaitMode.WhileHolderSeemsCrashed} has its result. */
     void onWatchEnded(SimApp app, long took) {
         Settings settings = simulation.settings;
         double lease = settings.maxLeaseDuration.toNanos(); // A renewal may have extended the lease.

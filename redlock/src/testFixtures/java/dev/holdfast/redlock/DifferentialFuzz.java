@@ -165,12 +165,12 @@ final class DifferentialFuzz {
     private Request.Witness witness(NodeState.Entry at) {
         long millis = at.leaseMillis() - 1 + random.nextInt(3);
         return switch (random.nextInt(5)) {
-            case 0 -> Request.Witness.NOTHING;
+            case 0 -> Request.Witness.NO_EXPIRY_EVIDENCE;
             case 1 -> new Request.Witness(ATTEMPTS[random.nextInt(ATTEMPTS.length)], at.operation(), millis);
             case 2 -> new Request.Witness(at.attempt(), at.operation() + 1, millis);
             default ->
-                at.attempt().equals(LockRecord.FREE)
-                        ? Request.Witness.NOTHING
+                at.attempt().equals(LockRecord.FREE_LOCK_ATTEMPT_ID)
+                        ? Request.Witness.NO_EXPIRY_EVIDENCE
                         : new Request.Witness(at.attempt(), at.operation(), Math.max(0, millis));
         };
     }

@@ -54,7 +54,7 @@ final class FakeExternalNodes {
 
     /** A process with this list of servers. Its first requests leave with the next {@link #advanceLeases}. */
     Client client(String name, NodeState... list) {
-        return client(name, Membership.SINGLE_CLUSTER, list);
+        return client(name, Membership.SINGLE_CLUSTER_PLACEHOLDER_NAMES, list);
     }
 
     /** A process of the first of these clusters. */
@@ -155,7 +155,7 @@ final class FakeExternalNodes {
         /** Sends a change from one node to the subscription that was made last. */
         void publish(int nodeIndex) {
             Objects.requireNonNull(lastSubscribers.get(nodeIndex))
-                    .accept(new Reply.Observed(new LockRecord(LockRecord.FREE, 0, 0), 0, 0));
+                    .accept(new Reply.Observed(new LockRecord(LockRecord.FREE_LOCK_ATTEMPT_ID, 0, 0), 0, 0));
         }
 
         /** Ends the process. Its delayed changes may still arrive. */

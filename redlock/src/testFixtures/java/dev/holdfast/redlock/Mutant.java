@@ -92,7 +92,7 @@ record Mutant(
         }));
         all.add(ofClient("the holder uses its fastest clock", s -> new SimRules(s) {
             @Override
-            long holderElapsedNanos(Tick from, Tick now) {
+            long elapsedNanosOnHoldersFastestClock(Tick from, Tick now) {
                 return now.leastSince(from);
             }
         }));
@@ -222,7 +222,7 @@ record Mutant(
         }));
         all.add(ofClient("a contender uses its slowest clock", s -> new SimRules(s) {
             @Override
-            long contenderElapsedNanos(Tick since, Tick now) {
+            long elapsedNanosOnContendersSlowestClock(Tick since, Tick now) {
                 return now.mostSince(since);
             }
         }));

@@ -101,10 +101,10 @@ final class NodeState {
         }
         long floor = marker == null ? 0 : marker.floor;
         if (at == null) {
-            return new Entry(rules.tokenOfAbsentEntry(greatestToken, floor), "-", LockRecord.FREE, 0, 0, false, now, 0);
+            return new Entry(rules.tokenOfAbsentEntry(greatestToken, floor), "-", LockRecord.FREE_LOCK_ATTEMPT_ID, 0, 0, false, now, 0);
         }
-        if (!at.attempt.equals(LockRecord.FREE) && rules.hasExpired(now - at.writtenAt, at.leaseMillis)) {
-            at = new Entry(at.token, at.owner, LockRecord.FREE, 0, 0, at.dirty, at.writtenAt, at.expiresAt);
+        if (!at.attempt.equals(LockRecord.FREE_LOCK_ATTEMPT_ID) && rules.hasExpired(now - at.writtenAt, at.leaseMillis)) {
+            at = new Entry(at.token, at.owner, LockRecord.FREE_LOCK_ATTEMPT_ID, 0, 0, at.dirty, at.writtenAt, at.expiresAt);
         }
         return at.token < floor
                 ? new Entry(floor, "-", at.attempt, at.operation, at.leaseMillis, at.dirty, at.writtenAt, at.expiresAt)
@@ -210,7 +210,7 @@ final class NodeState {
     }
 
     private static boolean isFree(Entry at) {
-        return at.attempt.equals(LockRecord.FREE);
+        return at.attempt.equals(LockRecord.FREE_LOCK_ATTEMPT_ID);
     }
 
     private static Reply held(Entry at) {
@@ -219,7 +219,7 @@ final class NodeState {
 
     /** Whether the next holder waits for {@code lockDelay} if another attempt takes this lock over. */
     private static boolean mayVanish(Entry at) {
-        return at.attempt.charAt(0) != '~' && !at.attempt.equals(LockRecord.KEPT);
+        return at.attempt.charAt(0) != '~' && !at.attempt.equals(LockRecord.KEEP_FOR_PERIOD_ATTEMPT_ID);
     }
 
     private Reply acquire(Request.Acquire lockRequest, long now) {
@@ -344,7 +344,7 @@ final class NodeState {
         String successor =
                 lockRequest.successor().isEmpty() ? "" : newestPlace(lockRequest.lock(), lockRequest.successor(), now);
         if (successor.isEmpty()) {
-            store(lockRequest, at.token, "-", LockRecord.FREE, 0, 0, dirty, lockRequest.keepMillis(), now);
+            store(lockRequest, at.token, "-", LockRecord.FREE_LOCK_ATTEMPT_ID, 0, 0, dirty, lockRequest.keepMillis(), now);
         } else {
             String reserved = "~" + successor;
             store(
@@ -371,7 +371,7 @@ final class NodeState {
                 lockRequest,
                 at.token,
                 "-",
-                LockRecord.KEPT,
+                LockRecord.KEEP_FOR_PERIOD_ATTEMPT_ID,
                 lockRequest.until(),
                 lockRequest.millis(),
                 dirty,
@@ -408,7 +408,7 @@ final class NodeState {
     void runPauseStep(String lock, String step, long now) {
         Entry at = entry(lock, now);
         Request.OnLock on = new Request.Observe(lock, "", 0);
-        boolean isBarred = at.attempt.equals(LockRecord.KEPT) && at.leaseMillis == PAUSE_MARKER_LEASE_MILLIS;
+        boolean isBarred = at.attempt.equals(LockRecord.KEEP_FOR_PERIOD_ATTEMPT_ID) && at.leaseMillis == PAUSE_MARKER_LEASE_MILLIS;
         if (step.equals("lift")) {
             if (isBarred) {
                 String[] was = (at.owner.equals("-") ? "-,0,0" : at.owner).split(",", -1);
@@ -422,7 +422,7 @@ final class NodeState {
                     on,
                     at.token,
                     "-",
-                    LockRecord.KEPT,
+                    LockRecord.KEEP_FOR_PERIOD_ATTEMPT_ID,
                     PAUSE_MARKER_OPERATION,
                     PAUSE_MARKER_LEASE_MILLIS,
                     at.dirty || isBarred,
@@ -434,7 +434,7 @@ final class NodeState {
                     on,
                     at.token,
                     displaced,
-                    LockRecord.KEPT,
+                    LockRecord.KEEP_FOR_PERIOD_ATTEMPT_ID,
                     PAUSE_MARKER_OPERATION,
                     PAUSE_MARKER_LEASE_MILLIS,
                     at.dirty,
@@ -455,7 +455,7 @@ final class NodeState {
             roster.keySet().removeIf(entry -> entry.startsWith(name));
             roster.put(lockRequest.entry(), now + lockRequest.millis());
             if (isNew) { // The script publishes an empty text. A roster's subscribers read neither.
-                publisher.accept(lockRequest.lock(), new Reply.Observed(new LockRecord(LockRecord.FREE, 0, 0), 0, 0));
+                publisher.accept(lockRequest.lock(), new Reply.Observed(new LockRecord(LockRecord.FREE_LOCK_ATTEMPT_ID, 0, 0), 0, 0));
             }
         }
         Map<String, Long> left = new TreeMap<>(roster);
@@ -513,7 +513,7 @@ final class NodeState {
             boolean dirty,
             long keep,
             long now) {
-        long stays = attempt.equals(LockRecord.KEPT) ? keep : rules.keepMillis(keep);
+        long stays = attempt.equals(LockRecord.KEEP_FOR_PERIOD_ATTEMPT_ID) ? keep : rules.keepMillis(keep);
         long expiresAt = keep == 0 ? Long.MAX_VALUE : now + stays;
         entries.put(lockRequest.lock(), new Entry(number, owner, attempt, operation, lease, dirty, now, expiresAt));
         publisher.accept(lockRequest.lock(), new Reply.Observed(new LockRecord(attempt, operation, lease), number, 0));

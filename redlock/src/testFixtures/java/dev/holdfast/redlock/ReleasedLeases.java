@@ -57,6 +57,6 @@ public record ReleasedLeases(String version) {
                 .filter(lease -> lease.lockName().equals(lock))
                 .findFirst()
                 .orElseThrow()
-                .note();
+                .callerState();
     }
 }

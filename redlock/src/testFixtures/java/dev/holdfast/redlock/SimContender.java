@@ -108,7 +108,7 @@ final class SimContender extends SimApp {
     private void contend() {
         lock = simulation.operator.configure(lock);
         Duration patience = waitTime();
-        AcquireAttempt next = new AcquireAttempt(WaitMode.of(patience) instanceof WaitMode.WhileVanished);
+        AcquireAttempt next = new AcquireAttempt(WaitMode.of(patience) instanceof WaitMode.WhileHolderSeemsCrashed);
         current = next;
         Contender contender = host.engine().contend(lock, patience, next);
         next.contender = contender;

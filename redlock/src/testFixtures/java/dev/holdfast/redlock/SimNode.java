@@ -60,7 +60,7 @@ final class SimNode {
 
     /** The observed state of one lock on this node, in true time. */
     private static final class LockState {
-        private String attempt = LockRecord.FREE;
+        private String attempt = LockRecord.FREE_LOCK_ATTEMPT_ID;
         private long leaseMillis;
         private long sentAt;
         private long number;
@@ -255,8 +255,8 @@ final class SimNode {
             String owner = seen.owners.putIfAbsent(after.token(), after.owner());
             require(owner == null || owner.equals(after.owner()), I6, "a number has two owners on one node");
         }
-        if (before.expiresAt() == 0 && !seen.attempt.equals(LockRecord.FREE)) {
-            seen.attempt = LockRecord.FREE;
+        if (before.expiresAt() == 0 && !seen.attempt.equals(LockRecord.FREE_LOCK_ATTEMPT_ID)) {
+            seen.attempt = LockRecord.FREE_LOCK_ATTEMPT_ID;
             simulation.statistics.add(Count.EXPIRED);
         }
         if (reply instanceof Reply.Granted
@@ -272,7 +272,7 @@ final class SimNode {
     }
 
     private void noteLease(NodeState.Entry stored, long sentAt) {
-        if (!stored.attempt().equals(LockRecord.KEPT)) {
+        if (!stored.attempt().equals(LockRecord.KEEP_FOR_PERIOD_ATTEMPT_ID)) {
             storedUntil = Math.max(storedUntil, sentAt + stored.leaseMillis() * 1_000_000);
         }
     }
@@ -289,13 +289,13 @@ final class SimNode {
                     "a node became clean without an orderly release");
         }
         boolean sameAttempt = seen.attempt.equals(after.attempt());
-        if (!sameAttempt && !seen.attempt.equals(LockRecord.FREE) && !isGivenBack(lockRequest)) {
+        if (!sameAttempt && !seen.attempt.equals(LockRecord.FREE_LOCK_ATTEMPT_ID) && !isGivenBack(lockRequest)) {
             boolean reserved =
                     lockRequest instanceof Request.Acquire acquire && seen.attempt.equals("~" + acquire.waiter());
             long unchangedFor = simulation.now - seen.sentAt;
             // A reserved or kept record is no lease, and a late request may write it a second time.
             boolean watched = seen.attempt.startsWith("~")
-                    || seen.attempt.equals(LockRecord.KEPT)
+                    || seen.attempt.equals(LockRecord.KEEP_FOR_PERIOD_ATTEMPT_ID)
                     || unchangedFor * (1 + simulation.settings.drift) + 1000 >= seen.leaseMillis * 1_000_000.0;
             require(reserved || watched, I7, "a record was taken over before its lease had passed");
             simulation.statistics.add(reserved ? Count.HANDOVERS : Count.TAKEOVERS);

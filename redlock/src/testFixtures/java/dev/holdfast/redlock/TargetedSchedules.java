@@ -21,7 +21,7 @@ final class TargetedSchedules {
     private static final String X = "x@1";
     private static final String Y = "y@2";
     private static final String Z = "z@3";
-    private static final Request.Witness NOTHING = Request.Witness.NOTHING;
+    private static final Request.Witness NOTHING = Request.Witness.NO_EXPIRY_EVIDENCE;
 
     private final SafetyRules rules;
     private final NodeState[] nodes = new NodeState[3];
