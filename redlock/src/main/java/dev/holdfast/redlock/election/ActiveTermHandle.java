@@ -53,7 +53,7 @@ record ActiveTermHandle(ElectionState state, Term term) implements ActiveTerm {
 
     @Override
     public void stopProlonging() {
-        term.stopProlonging();
+        term.stopExtendingValidityInHandOver();
     }
 
     @Override

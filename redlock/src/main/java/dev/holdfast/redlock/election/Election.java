@@ -197,7 +197,7 @@ public final class Election implements AutoCloseable {
      */
     public void supervise() {
         if (!isSupervised()) {
-            driver.submit(() -> state.setSupervised(true));
+            driver.submit(() -> state.setApplicationSupervised(true));
         }
     }
 
@@ -209,7 +209,7 @@ public final class Election implements AutoCloseable {
      */
     public void endSupervision() {
         if (isSupervised()) {
-            driver.submit(() -> state.setSupervised(false));
+            driver.submit(() -> state.setApplicationSupervised(false));
         }
     }
 
@@ -219,7 +219,7 @@ public final class Election implements AutoCloseable {
      * @hidden
      */
     public boolean isSupervised() {
-        return state.isSupervised();
+        return state.isApplicationSupervised();
     }
 
     /**
@@ -229,7 +229,7 @@ public final class Election implements AutoCloseable {
      * @hidden
      */
     public void confirmStop(long fencingToken) {
-        state.confirmStop(fencingToken);
+        state.recordGracefulApplicationStop(fencingToken);
     }
 
     /**

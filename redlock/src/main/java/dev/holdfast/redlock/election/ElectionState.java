@@ -135,7 +135,7 @@ class ElectionState {
     private volatile Lock lock;
     private volatile Set<Condition> unmetConditions = Set.of();
     private volatile boolean isSuspended;
-    private volatile boolean isSupervised;
+    private volatile boolean isApplicationSupervised;
 
     /** False while this election is for a shard that the pod has given up. Always true for other locks. */
     private boolean isCampaignEnabled = true;
@@ -169,11 +169,11 @@ class ElectionState {
         return isSuspended;
     }
 
-    boolean isSupervised() {
-        return isSupervised;
+    boolean isApplicationSupervised() {
+        return isApplicationSupervised;
     }
 
-    void confirmStop(long token) {
+    void recordGracefulApplicationStop(long token) {
         gracefullyStoppedTermToken = token;
     }
 
@@ -230,7 +230,7 @@ class ElectionState {
     boolean mayExtendValidityInHandOver(Term term) {
         return term.mayExtendValidityInHandOver()
                 && !isStopping
-                && !isSupervised
+                && !isApplicationSupervised
                 && mayCampaign()
                 && validityExtensionGuard.test(term.lease);
     }
@@ -253,10 +253,10 @@ class ElectionState {
 
     CompletableFuture<Boolean> resume() {
         for (SavedLeases.Entry entry : redlock.saved()) {
-            Optional<Term.SavedState> note =
-                    entry.lock().equals(lock.name()) ? Term.SavedState.parse(entry.note()) : Optional.empty();
-            if (note.isPresent() && (note.get().shardCount() == 0 || note.get().shardCount() == shardCount)) {
-                ResumeListener listener = new ResumeListener(note.get());
+            Optional<Term.SavedTerm> savedTermState =
+                    entry.lock().equals(lock.name()) ? Term.SavedTerm.parse(entry.note()) : Optional.empty();
+            if (savedTermState.isPresent() && (savedTermState.get().shardCount() == 0 || savedTermState.get().shardCount() == shardCount)) {
+                ResumeListener listener = new ResumeListener(savedTermState.get());
                 resumeResult = Optional.of(listener.isResumed);
                 redlock.resume(lock, entry.slot(), listener).start();
                 return listener.isResumed.copy();
@@ -321,8 +321,8 @@ class ElectionState {
         }
     }
 
-    void setSupervised(boolean supervised) {
-        isSupervised = supervised;
+    void setApplicationSupervised(boolean supervised) {
+        isApplicationSupervised = supervised;
         if (phase.contender() != null) {
             emit(new ElectionEvent.HolderChanged(observedHolder(phase)));
         }
@@ -505,7 +505,7 @@ class ElectionState {
         term.lease
                 .stopPromising()
                 .thenCompose(_ -> releaseAllowedFuture)
-                .thenRun(() -> driver.submit(() -> awaitWorker(term)));
+                .thenRun(() -> driver.submit(() -> delayHandOverWhileWorkerMayRun(term)));
         emit(new ElectionEvent.HandingOver(term.lease.fencingToken(), reason, term.lease.promise()));
     }
 
@@ -515,7 +515,7 @@ class ElectionState {
      * at once. If it has not resigned by the end of the wait, it may still be running, so the next holder waits for
      * {@code lockDelay}.
      */
-    private void awaitWorker(Term term) {
+    private void delayHandOverWhileWorkerMayRun(Term term) {
         if (phase.term() != term) {
             return; // The term was lost or released in the meantime.
         }
@@ -526,7 +526,7 @@ class ElectionState {
                     term.remainingHandOverTime(handOverTimeout, now),
                     WORKER_CHECK_INTERVAL));
             if (wait.isPositive() && !hasReachedMaxHold(term)) {
-                submitAfterDelay(wait, () -> awaitWorker(term));
+                submitAfterDelay(wait, () -> delayHandOverWhileWorkerMayRun(term));
                 return;
             }
             handOver(Reason.UNHEALTHY, "", Duration.ZERO);
@@ -564,14 +564,14 @@ class ElectionState {
      */
     CompletableFuture<?> endTerm(Term term, Reason reason) {
         term.lease.stopSaving(); // A restart must not resume a term that has ended for the application.
-        wasSupervisedAtTermEnd = isSupervised; // A listener may end the supervision before the release.
+        wasSupervisedAtTermEnd = isApplicationSupervised; // A listener may end the supervision before the release.
         enterPhase(new Releasing(term, new CompletableFuture<>()));
         return emit(new ElectionEvent.Lost(term.lease.fencingToken(), reason));
     }
 
     void onListenersFinished(Term term) {
         boolean mayStillWork =
-                (isSupervised || wasSupervisedAtTermEnd) && gracefullyStoppedTermToken != term.lease.fencingToken();
+                (isApplicationSupervised || wasSupervisedAtTermEnd) && gracefullyStoppedTermToken != term.lease.fencingToken();
         submitWhenDoneOrTimedOut(
                 term.lease.release(term.successor(), mayStillWork ? Departure.VANISHED : term.releaseKind()),
                 () -> onReleaseFinished(term));
@@ -675,23 +675,23 @@ class ElectionState {
      * of through the event loop, so that the application can be granted validity before that loop starts.
      */
     private final class ResumeListener implements Contender.Listener {
-        private final Term.SavedState savedState;
+        private final Term.SavedTerm savedTerm;
         private final CompletableFuture<Boolean> isResumed = new CompletableFuture<>();
         private @Nullable Lease acquiredLease;
 
-        ResumeListener(Term.SavedState note) {
-            this.savedState = note;
+        ResumeListener(Term.SavedTerm savedTermState) {
+            this.savedTerm = savedTermState;
         }
 
         @Override
         public void onResult(Acquisition acquisition) {
             if (acquisition instanceof Acquisition.Acquired(var lease)) {
                 acquiredLease = lease;
-                Term term = Term.resume(lease, savedState);
-                if (savedState.endReason().isPresent()) {
+                Term term = Term.resume(lease, savedTerm);
+                if (savedTerm.endReason().isPresent()) {
                     lease.stopPromising(); // The earlier process may have died before it made this call.
                 }
-                phase = savedState.endReason().isPresent() ? new HandingOver(term) : new Leading(term);
+                phase = savedTerm.endReason().isPresent() ? new HandingOver(term) : new Leading(term);
             }
             isResumed.complete(acquiredLease != null);
         }

@@ -112,13 +112,13 @@ record RosterEntry(
                 false);
     }
 
-    RosterEntry asGone(int newCount) {
+    RosterEntry asGone(int newShardCount) {
         return new RosterEntry(
                 pod,
                 kubernetesNodeHash,
                 joinedAtMicros,
                 sequence + 1,
-                newCount,
+                newShardCount,
                 MemberState.GONE,
                 0,
                 0,
@@ -169,7 +169,7 @@ record RosterEntry(
     }
 
     /** Whether the pod's application may be working on a shard, now or soon. Only such an entry has a grace period. */
-    boolean mayBeWorking() {
+    boolean mayBeWorkingOnShard() {
         return gracePeriodMillis > 0;
     }
 

@@ -16,7 +16,7 @@ final class ShardDemand {
      * An application loses its shards when it has not polled for this long, or for one lease duration if that is
      * longer.
      */
-    private static final Duration MIN_POLL_TIMEOUT = Duration.ofSeconds(10);
+    private static final Duration MIN_APPLICATION_POLL_TIMEOUT = Duration.ofSeconds(10);
 
     private @Nullable Tick lastPollAt;
     private int openEventStreamCount;
@@ -27,7 +27,7 @@ final class ShardDemand {
     /**
      * The number of consecutive polls that arrived after the poll timeout, when the pod had already lost its shards.
      */
-    private int consecutiveLatePolls;
+    private int consecutivePollsAfterTimeout;
 
     private boolean isStopped;
     private @Nullable Tick resignedAt;
@@ -37,13 +37,13 @@ final class ShardDemand {
         boolean isLate = lastPollAt != null
                 && openEventStreamCount == 0
                 && now.leastSince(lastPollAt) >= pollTimeout(lease).toNanos();
-        consecutiveLatePolls = isLate ? consecutiveLatePolls + 1 : 0;
+        consecutivePollsAfterTimeout = isLate ? consecutivePollsAfterTimeout + 1 : 0;
         lastPollAt = now;
         wantsMoreShards = more;
     }
 
     static Duration pollTimeout(Duration lease) {
-        return lease.compareTo(MIN_POLL_TIMEOUT) > 0 ? lease : MIN_POLL_TIMEOUT;
+        return lease.compareTo(MIN_APPLICATION_POLL_TIMEOUT) > 0 ? lease : MIN_APPLICATION_POLL_TIMEOUT;
     }
 
     void setPaused(boolean paused) {
@@ -61,12 +61,12 @@ final class ShardDemand {
         if (!wantsMoreShards) {
             return Optional.of(Shards.Obstacle.WANTS_NO_MORE);
         }
-        return consecutiveLatePolls > 0 ? Optional.of(Shards.Obstacle.POLLS_TOO_SELDOM) : Optional.empty();
+        return consecutivePollsAfterTimeout > 0 ? Optional.of(Shards.Obstacle.POLLS_TOO_SELDOM) : Optional.empty();
     }
 
     void onStreamOpened() {
         openEventStreamCount++;
-        consecutiveLatePolls = 0;
+        consecutivePollsAfterTimeout = 0;
     }
 
     /**
@@ -129,7 +129,7 @@ final class ShardDemand {
      * After two in a row, it polls too rarely to use the shards that it would take from other pods.
      */
     boolean acceptsShards() {
-        return wantsMoreShards && !isShuttingDown && consecutiveLatePolls < 2;
+        return wantsMoreShards && !isShuttingDown && consecutivePollsAfterTimeout < 2;
     }
 
     /**

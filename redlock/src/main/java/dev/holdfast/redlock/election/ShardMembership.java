@@ -61,7 +61,7 @@ final class ShardMembership {
     private @Nullable List<Election> pendingResizeElections;
 
     private volatile boolean isSuspended;
-    private boolean expectsResize;
+    private boolean isSuspensionForResize;
     private boolean isWorkFailing;
     private int roundRobinOffset = RosterEntry.NO_ROUND_ROBIN_OFFSET;
     private Tick startedAt;
@@ -213,8 +213,8 @@ final class ShardMembership {
         isWorkFailing = failing;
     }
 
-    synchronized void expectResize(boolean isExpected) {
-        expectsResize = isExpected;
+    synchronized void setSuspensionForResize(boolean isExpected) {
+        isSuspensionForResize = isExpected;
     }
 
     boolean isSuspended() {
@@ -328,7 +328,7 @@ final class ShardMembership {
      * the extended validity.
      */
     synchronized boolean mayExtendValidityInHandOver(Lease leaving) {
-        return (!isSuspended || expectsResize)
+        return (!isSuspended || isSuspensionForResize)
                 && pendingResizeElections == null
                 && entryWrittenAt != null
                 && environment.now().mostSince(entryWrittenAt)
@@ -352,7 +352,7 @@ final class ShardMembership {
     private void giveUpUnwantedShards(ShardPlanExecutor executor, Tick now) {
         if (!isParticipating(now)) {
             executor.handOverAll(otherMembers, shardDemand.leaveReason());
-        } else if (executor.ownedShardMask() != 0 && isEntryExpiring(now)) {
+        } else if (executor.ownedShardMask() != 0 && isRosterEntryRenewalOverdue(now)) {
             executor.handOverAll(otherMembers, Reason.HANDED_OVER);
         } else if (!shardDemand.acceptsShards()) {
             executor.stopContending();
@@ -363,7 +363,7 @@ final class ShardMembership {
      * Whether no quorum has stored this pod's entry for a whole lease. Redis nodes that are out of memory may refuse
      * the entry but still renew leases. Without the entry, a pod with a different shard count could start working.
      */
-    private boolean isEntryExpiring(Tick now) {
+    private boolean isRosterEntryRenewalOverdue(Tick now) {
         return membershipRenewedAt == null
                 ? now.mostSince(startedAt) >= leaseDuration.get().toNanos()
                 : !isMembershipValid(now);
@@ -486,7 +486,7 @@ final class ShardMembership {
                 ? 0
                 : Math.max(leaseDuration.get().toMillis(), executor.maxHeldLeaseMillis());
         long gracePeriodMillis =
-                2 * Math.max(maxLeaseMillis, mayPreviousProcessValidityRemain() ? previousProcessLeaseMillis : 0);
+                2 * Math.max(maxLeaseMillis, mayPreviousProcessStillHoldShards() ? previousProcessLeaseMillis : 0);
         RosterEntry updated = new RosterEntry(
                 ownEntry.pod(),
                 ownEntry.kubernetesNodeHash(),
@@ -502,7 +502,7 @@ final class ShardMembership {
         ownEntry = updated.equals(ownEntry) ? ownEntry : updated.withNextSequence();
     }
 
-    private boolean mayPreviousProcessValidityRemain() {
+    private boolean mayPreviousProcessStillHoldShards() {
         return previousProcessEntrySeenAt != null
                 && environment.now().leastSince(previousProcessEntrySeenAt)
                         < MILLISECONDS.toNanos(previousProcessLeaseMillis);
@@ -524,7 +524,7 @@ final class ShardMembership {
         Tick now = environment.now();
         updateOtherMembers(entries, now);
         Optional<RosterEntry> mismatchedEntry = entries.stream()
-                .filter(entry -> entry.shardCount() != ownEntry.shardCount() && entry.mayBeWorking())
+                .filter(entry -> entry.shardCount() != ownEntry.shardCount() && entry.mayBeWorkingOnShard())
                 .findFirst();
         if (written != MemberState.GONE && mismatchedEntry.isEmpty()) {
             entryWrittenAt = sent;
@@ -555,7 +555,7 @@ final class ShardMembership {
 
     private void updateOtherMembers(List<RosterEntry> entries, Tick now) {
         for (RosterEntry entry : entries) {
-            if (ownEntry.joinedAtMicros() == 0 && entry.pod().equals(ownEntry.pod()) && entry.mayBeWorking()) {
+            if (ownEntry.joinedAtMicros() == 0 && entry.pod().equals(ownEntry.pod()) && entry.mayBeWorkingOnShard()) {
                 previousProcessEntrySeenAt = now;
                 previousProcessLeaseMillis = entry.maxSafeLeaseMillis();
             }

@@ -215,7 +215,7 @@ public final class Shards implements AutoCloseable {
      * shards are released.
      */
     public void expectResize(boolean isExpected) {
-        membership.expectResize(isExpected);
+        membership.setSuspensionForResize(isExpected);
     }
 
     /** Whether the last call of {@link #suspend} has suspended this process. */

@@ -30,7 +30,7 @@ final class Term {
      */
     static final Duration DEFAULT_HAND_OVER_TIMEOUT = Duration.ofSeconds(30);
 
-    /** The first field of a serialized {@link SavedState}. An incompatible format needs a different value. */
+    /** The first field of a serialized {@link SavedTerm}. An incompatible format needs a different value. */
     private static final String FORMAT_VERSION = "term1";
 
     private static final String SHARDS_FIELD_PREFIX = " shards=";
@@ -73,15 +73,15 @@ final class Term {
     }
 
     /** Restores a term from the state that an earlier process saved with the lease. */
-    static Term resume(Lease lease, SavedState savedState) {
-        Term term = new Term(lease, savedState.startedAt, savedState.shardCount);
-        term.endReason = savedState.endReason.orElse(null);
-        term.releaseKind = savedState.releaseKind;
-        term.successor = savedState.successor;
-        term.campaignBackoff = savedState.campaignBackoff;
-        term.workerId = savedState.workerId;
-        term.handOverStartedAt = savedState.handOverStartedAt.orElse(null);
-        term.workerReservedAt = savedState.workerReservedAt;
+    static Term resume(Lease lease, SavedTerm savedTerm) {
+        Term term = new Term(lease, savedTerm.startedAt, savedTerm.shardCount);
+        term.endReason = savedTerm.endReason.orElse(null);
+        term.releaseKind = savedTerm.releaseKind;
+        term.successor = savedTerm.successor;
+        term.campaignBackoff = savedTerm.campaignBackoff;
+        term.workerId = savedTerm.workerId;
+        term.handOverStartedAt = savedTerm.handOverStartedAt.orElse(null);
+        term.workerReservedAt = savedTerm.workerReservedAt;
         return term;
     }
 
@@ -153,7 +153,7 @@ final class Term {
         return timeout.minusNanos(now.mostSince(handOverStartedAt));
     }
 
-    synchronized void stopProlonging() {
+    synchronized void stopExtendingValidityInHandOver() {
         mayExtendValidityInHandOver = false;
     }
 
@@ -168,7 +168,7 @@ final class Term {
     private void save() {
         String to = successor.length() > MAX_SUCCESSOR_NAME_LENGTH ? "" : successor;
         Optional<Tick> leaving = Optional.ofNullable(handOverStartedAt).filter(_ -> !workerId.isEmpty());
-        lease.save(new SavedState(
+        lease.save(new SavedTerm(
                         startedAt,
                         endReason(),
                         releaseKind,
@@ -209,7 +209,7 @@ final class Term {
      * @param workerId the id of the assigned worker; empty if there is none or it is unknown
      * @param shardCount the lock's shard count; 0 if the lock has no shards or the count is unknown
      */
-    record SavedState(
+    record SavedTerm(
             Instant startedAt,
             Optional<Reason> endReason,
             Departure releaseKind,
@@ -243,7 +243,7 @@ final class Term {
          * Parses the format of {@link #toText}. Returns empty for any other format, or for a reason that this version
          * does not know.
          */
-        static Optional<SavedState> parse(String text) {
+        static Optional<SavedTerm> parse(String text) {
             String[] parts = text.split(" ", 6);
             if (parts.length < 6 || !parts[0].equals(FORMAT_VERSION)) {
                 return Optional.empty();
@@ -253,7 +253,7 @@ final class Term {
             String[] leaving = kept[0].split(HAND_OVER_START_FIELD_PREFIX, 2);
             String[] names = leaving[0].split(WORKER_FIELD_PREFIX, 2);
             try {
-                return Optional.of(new SavedState(
+                return Optional.of(new SavedTerm(
                         Instant.parse(parts[1]),
                         parts[2].isEmpty() ? Optional.empty() : Optional.of(Reason.valueOf(parts[2])),
                         Departure.valueOf(parts[3]),

@@ -28,31 +28,31 @@ class ReleasedTermNoteTest {
             throws IOException {
         String text = new ReleasedLeases(version).note(lock);
 
-        Term.SavedState savedState = Term.SavedState.parse(text).orElseThrow();
+        Term.SavedTerm savedTerm = Term.SavedTerm.parse(text).orElseThrow();
 
-        assertThat(savedState.startedAt()).isEqualTo(since);
-        assertThat(savedState.shardCount()).isEqualTo(shards);
-        assertThat(savedState.workerId()).isEqualTo(worker);
-        assertThat(savedState.toText()).isEqualTo(text);
+        assertThat(savedTerm.startedAt()).isEqualTo(since);
+        assertThat(savedTerm.shardCount()).isEqualTo(shards);
+        assertThat(savedTerm.workerId()).isEqualTo(worker);
+        assertThat(savedTerm.toText()).isEqualTo(text);
     }
 
     /** The time limits how long the hand-over waits for a worker that is still stopping. */
     @Test
     void noteOfAHandOverSaysWhenItBegan() throws IOException {
-        Term.SavedState savedState = Term.SavedState.parse(new ReleasedLeases("eaf571bc").note("workers"))
+        Term.SavedTerm savedTerm = Term.SavedTerm.parse(new ReleasedLeases("eaf571bc").note("workers"))
                 .orElseThrow();
 
-        assertThat(savedState.endReason()).map(Enum::name).hasValue("RESIGNED");
-        assertThat(savedState.successor()).isEmpty();
-        assertThat(savedState.handOverStartedAt())
+        assertThat(savedTerm.endReason()).map(Enum::name).hasValue("RESIGNED");
+        assertThat(savedTerm.successor()).isEmpty();
+        assertThat(savedTerm.handOverStartedAt())
                 .hasValue(new Tick(1_197_972_315_758L, 1_197_972_316_100L, 1_197_814_333_661L));
     }
 
     @Test
     void noteSaysWhenItsWorkerLastPolledWithAndWithoutAHandOver() throws IOException {
         ReleasedLeases leases = new ReleasedLeases("bfff8980");
-        Term.SavedState held = Term.SavedState.parse(leases.note("payments")).orElseThrow();
-        Term.SavedState leaving = Term.SavedState.parse(leases.note("reports")).orElseThrow();
+        Term.SavedTerm held = Term.SavedTerm.parse(leases.note("payments")).orElseThrow();
+        Term.SavedTerm leaving = Term.SavedTerm.parse(leases.note("reports")).orElseThrow();
 
         assertThat(held.handOverStartedAt()).isEmpty();
         assertThat(held.workerReservedAt()).hasValue(new Tick(771_641_329_241L, 771_641_329_711L, 771_342_096_924L));

@@ -210,7 +210,7 @@ class RestartTest {
 
     @Test
     void noteHasTheWholeHandOver() {
-        var savedState = new Term.SavedState(
+        var savedTerm = new Term.SavedTerm(
                 Instant.parse("2026-01-02T03:04:05.000006Z"),
                 Optional.of(Reason.UNHEALTHY),
                 Departure.VANISHED,
@@ -222,17 +222,17 @@ class RestartTest {
                 0);
         String released = "term1 2026-01-02T03:04:05.000006Z UNHEALTHY VANISHED PT7S pod b";
 
-        assertThat(savedState.toText()).isEqualTo(released);
-        assertThat(Term.SavedState.parse(released)).contains(savedState);
+        assertThat(savedTerm.toText()).isEqualTo(released);
+        assertThat(Term.SavedTerm.parse(released)).contains(savedTerm);
         assertThat(List.of("", released.replace("term1", "term2"), released.replace("UNHEALTHY", "NEW_REASON")))
-                .allMatch(text -> Term.SavedState.parse(text).isEmpty());
+                .allMatch(text -> Term.SavedTerm.parse(text).isEmpty());
     }
 
     /** Version fe749976 reads the text before " shards=" as the successor, and refuses anything but a number after it. */
     @ParameterizedTest
     @CsvSource({"pod-b, 0, pod-b worker=w-1 leaving=1;2;-3", "'', 16, ' worker=w-1 leaving=1;2;-3 shards=16'"})
     void noteHasItsWorkerWhereOlderVersionsReadTheSuccessor(String successor, int shards, String end) {
-        var savedState = new Term.SavedState(
+        var savedTerm = new Term.SavedTerm(
                 Instant.parse("2026-01-02T03:04:05Z"),
                 Optional.of(Reason.HANDED_OVER),
                 Departure.IN_ORDER,
@@ -244,8 +244,8 @@ class RestartTest {
                 shards);
         String text = "term1 2026-01-02T03:04:05Z HANDED_OVER IN_ORDER PT1S " + end.replace(';', ',');
 
-        assertThat(savedState.toText()).isEqualTo(text);
-        assertThat(Term.SavedState.parse(text)).contains(savedState);
+        assertThat(savedTerm.toText()).isEqualTo(text);
+        assertThat(Term.SavedTerm.parse(text)).contains(savedTerm);
     }
 
     /** Version 0.0.5 reads a time that it cannot parse as unknown, and would take any other place for the worker or the successor. */
@@ -253,11 +253,11 @@ class RestartTest {
     void noteHasTheLastPollAfterTheBeginningOfTheHandOver() {
         String text = "term1 2026-01-02T03:04:05Z  IN_ORDER PT0S  worker=w-1 leaving= kept=1,2,3 shards=4";
 
-        Term.SavedState savedState = Term.SavedState.parse(text).orElseThrow();
+        Term.SavedTerm savedTerm = Term.SavedTerm.parse(text).orElseThrow();
 
-        assertThat(savedState.workerReservedAt()).contains(new Tick(1, 2, 3));
-        assertThat(savedState.handOverStartedAt()).isEmpty();
-        assertThat(savedState.toText()).isEqualTo(text);
+        assertThat(savedTerm.workerReservedAt()).contains(new Tick(1, 2, 3));
+        assertThat(savedTerm.handOverStartedAt()).isEmpty();
+        assertThat(savedTerm.toText()).isEqualTo(text);
         assertThat(Tick.parse(" kept=1,2,3")).isEmpty();
     }
 
