@@ -13,7 +13,7 @@ import redis.clients.jedis.Protocol.Command;
  * @hidden
  */
 public final class EndedLeases {
-    private static final byte[] SCRIPT = Scripts.readScript("ended.lua");
+    private static final byte[] ENDED_LEASES_SCRIPT = Scripts.readScript("ended.lua");
 
     private EndedLeases() {}
 
@@ -49,7 +49,7 @@ public final class EndedLeases {
                 resolver,
                 (_, connection) -> {
                     CommandArguments command =
-                            new CommandArguments(Command.EVAL).add(SCRIPT).add(tokens.size());
+                            new CommandArguments(Command.EVAL).add(ENDED_LEASES_SCRIPT).add(tokens.size());
                     tokens.keySet().forEach(slot -> command.add(set.keys().entryKey(NodeKeys.slotName(lock, slot))));
                     command.add('@' + holder).add(hasVanished ? 1 : 0);
                     tokens.values().forEach(token -> command.add(Scripts.formatToken(token)));

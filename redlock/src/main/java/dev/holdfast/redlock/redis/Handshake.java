@@ -92,7 +92,7 @@ final class Handshake {
     }
 
     List<?> sendNodeRequest(NodeConnection connection, Request request) {
-        Object answer = connection.call(scripts.encodeNodeRequest(request, false));
+        Object answer = connection.call(scripts.encodeStatusOrAdmissionRequest(request, false));
         return answer instanceof List<?> list ? list : List.of(answer);
     }
 

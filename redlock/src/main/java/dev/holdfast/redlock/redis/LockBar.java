@@ -63,7 +63,7 @@ public final class LockBar {
 
     private final String lock;
     private final int slotCount;
-    private final String releaseSuccessorName;
+    private final String successorThatHoldersReleaseTo;
     private final Environment environment;
     private List<Map<Integer, SlotObservation>> observationsByNode = List.of();
     private Set<Integer> heldSlots = Set.of();
@@ -89,7 +89,7 @@ public final class LockBar {
     private LockBar(String lock, int slots, String successor, Environment environment) {
         this.slotCount = slots;
         this.lock = lock;
-        this.releaseSuccessorName = successor;
+        this.successorThatHoldersReleaseTo = successor;
         this.environment = environment;
     }
 
@@ -145,7 +145,7 @@ public final class LockBar {
             PauseScript script = new PauseScript(set, node, connection, lock);
             Map<Integer, SlotObservation> known = node < before.size() ? before.get(node) : Map.of();
             NodeObservation nodeObservation =
-                    advancePauseOnNode(script, releaseSuccessorName, known, spared, mayDisplace);
+                    advancePauseOnNode(script, successorThatHoldersReleaseTo, known, spared, mayDisplace);
             while (nodeObservation.pauseState.unpausedSlots().values().stream().anyMatch(UnpausedSlot::isHeld)
                     && environment.now().mostSince(began) < watchFor.toNanos()
                     && !Thread.currentThread().isInterrupted()) {
@@ -179,7 +179,7 @@ public final class LockBar {
                 slotCount,
                 queueAs,
                 slot -> Optional.ofNullable(known.get(slot))
-                        .flatMap(at -> nextScriptStep(at, sent, mayDisplace))
+                        .flatMap(at -> nextPauseScriptStep(at, sent, mayDisplace))
                         .orElse(
                                 spared.contains(slot)
                                         ? PauseScript.STEP_PAUSE_IF_ENTRY_EXISTS
@@ -196,7 +196,7 @@ public final class LockBar {
         return new NodeObservation(nodePauseState, updated);
     }
 
-    private static Optional<String> nextScriptStep(
+    private static Optional<String> nextPauseScriptStep(
             SlotObservation observation, Tick now, Predicate<String> mayDisplace) {
         double elapsedLeases = now.leastSince(observation.unchangedSince) / (observation.slot.leaseMillis() * 1e6);
         if (observation.slot.isReplacedByPauseMarker()) {

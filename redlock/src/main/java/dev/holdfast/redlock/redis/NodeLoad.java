@@ -44,7 +44,7 @@ public final class NodeLoad implements AutoCloseable {
      * their quota may exceed {@code maxmemory} by a tenth (see {@code functions.lua}), and this is slightly below that
      * limit.
      */
-    private static final double RESERVE_EXHAUSTED_MEMORY_FRACTION = 1.09;
+    private static final double MAXMEMORY_FRACTION_THAT_BLOCKS_ALL_SETS = 1.09;
 
     private static final int MAX_SAMPLED_KEYS = 20_000;
 
@@ -113,7 +113,7 @@ public final class NodeLoad implements AutoCloseable {
         double used = limit == 0 ? 0 : (double) number.applyAsLong("used_memory") / limit;
         Set<String> overQuota = used < MIN_MEMORY_FRACTION_FOR_QUOTA_CHECK
                 ? Set.of()
-                : findSetsLargerThan(PER_NODE_SET_QUOTA_FRACTION * limit, connection);
+                : findNodeSetsUsingMemoryAbove(PER_NODE_SET_QUOTA_FRACTION * limit, connection);
         overQuota.forEach(uid -> connection.call(command(
                 Command.EVAL,
                 MARK_OVER_QUOTA_SCRIPT,
@@ -127,7 +127,7 @@ public final class NodeLoad implements AutoCloseable {
                 number.applyAsLong("total_connections_received"));
         return new Load(
                 used >= NODE_FULL_MEMORY_FRACTION,
-                used >= RESERVE_EXHAUSTED_MEMORY_FRACTION,
+                used >= MAXMEMORY_FRACTION_THAT_BLOCKS_ALL_SETS,
                 overQuota,
                 clients.isNearConnectionLimit(),
                 clients.isNearConnectionLimit() ? clients.closeSurplusConnections() : Optional.empty());
@@ -137,7 +137,7 @@ public final class NodeLoad implements AutoCloseable {
      * Estimates from a sample of keys which sets use at least the given memory, and returns their uids. SCAN returns
      * keys in hash order, so its first results are an unbiased sample.
      */
-    private static Set<String> findSetsLargerThan(double bytes, NodeConnection connection) {
+    private static Set<String> findNodeSetsUsingMemoryAbove(double bytes, NodeConnection connection) {
         Map<String, Long> usage = new HashMap<>();
         long sampled = 0;
         String cursor = "0";

@@ -601,7 +601,7 @@ final class RedisLockNode implements LockNode {
         if (stalled > 0) {
             forEachPending(pendingRequest -> pendingRequest.ageStopwatch.exclude(stalled, now));
         }
-        if (connection == null || !timeouts.mayDeferTimeoutsForReader(now) || !hasUnhandledResponse(connection)) {
+        if (connection == null || !timeouts.mayDeferTimeoutsForUnreadReply(now) || !hasUnhandledResponse(connection)) {
             failTimedOutRequests(now);
         }
         if (!callsInFlight.isEmpty() || !nextQueueToSend().isEmpty()) {
@@ -721,7 +721,7 @@ final class RedisLockNode implements LockNode {
                 }
             }
             return admissionMarker == null || onLocks.isEmpty()
-                    ? scripts.encodeNodeRequest(requests.getFirst().request, sendScriptSource)
+                    ? scripts.encodeStatusOrAdmissionRequest(requests.getFirst().request, sendScriptSource)
                     : scripts.encodeLockRequests(onLocks, admissionMarker, sendScriptSource, memoryMode);
         }
     }

@@ -66,7 +66,7 @@ final class Replies {
 
     private static Reply parseRequestReply(Request request, Object rawReply, Function<String, Reply> onMarker) {
         return switch (rawReply) {
-            case Long _ -> decodeShortSuccess(request);
+            case Long _ -> decodeIntegerSuccessReply(request);
             case List<?> list -> {
                 String kind = stringAt(list, 0);
                 if (kind.equals("MARKER")) {
@@ -86,7 +86,7 @@ final class Replies {
      * Interprets the script's short success reply, an integer. For an acquisition, it means that the node has granted
      * the proposed token, and that the last holder released the lock gracefully.
      */
-    static Reply decodeShortSuccess(Request request) {
+    static Reply decodeIntegerSuccessReply(Request request) {
         return switch (request) {
             case Request.Acquire acquire -> new Reply.Granted(acquire.hint(), false);
             case Request.Observe _, Request.Enlist _, Request.Status _ ->
@@ -161,8 +161,8 @@ final class Replies {
         }
         Set<Integer> inUse =
                 splitAtCommas(stringAt(rawReply, 2)).map(Integer::valueOf).collect(Collectors.toSet());
-        Set<String> signed = splitAtCommas(stringAt(rawReply, 3)).collect(Collectors.toSet());
-        return new Sight(run, status, parseMembers(stringAt(rawReply, 1), nodes), inUse, signed);
+        Set<String> confirmedClusters = splitAtCommas(stringAt(rawReply, 3)).collect(Collectors.toSet());
+        return new Sight(run, status, parseMembers(stringAt(rawReply, 1), nodes), inUse, confirmedClusters);
     }
 
     /**

@@ -29,9 +29,9 @@ import redis.clients.jedis.Protocol.Keyword;
  */
 final class Scripts {
 
-    private static final byte[] ONE = {'1'};
-    private static final byte[] ZERO = {'0'};
-    private static final byte[] DASH = {'-'};
+    private static final byte[] FLAG_TRUE = {'1'};
+    private static final byte[] FLAG_FALSE = {'0'};
+    private static final byte[] DIRTY_FLAG_UNCHANGED = {'-'};
     private static final String ZERO_PADDING = "0000000000000000";
     private static final long MAX_16_DIGIT_NUMBER = 9_999_999_999_999_999L;
 
@@ -117,16 +117,16 @@ final class Scripts {
      * Encodes a request about the Redis node itself rather than a lock: to read its status, or to allow it to vote
      * (admission and readmission).
      */
-    CommandArguments encodeNodeRequest(Request request, boolean sendSource) {
+    CommandArguments encodeStatusOrAdmissionRequest(Request request, boolean sendSource) {
         return switch (request) {
             case Request.Status(var nonce) ->
                 appendScriptNameIfExternal(
                         Script.STATUS,
-                        encodeNodeRequest(Script.STATUS, sendSource).add(nonce));
+                        encodeStatusOrAdmissionRequest(Script.STATUS, sendSource).add(nonce));
             case Request.Readmit(var generation, var maxToken) ->
                 appendScriptNameIfExternal(
                         Script.READMIT,
-                        encodeNodeRequest(Script.READMIT, sendSource)
+                        encodeStatusOrAdmissionRequest(Script.READMIT, sendSource)
                                 .add(generation)
                                 .add(maxToken));
             case Request.Admit admit -> appendScriptNameIfExternal(Script.ADMIT, encodeAdmission(admit, sendSource));
@@ -135,19 +135,19 @@ final class Scripts {
     }
 
     private CommandArguments encodeAdmission(Request.Admit admit, boolean sendSource) {
-        return encodeNodeRequest(Script.ADMIT, sendSource)
+        return encodeStatusOrAdmissionRequest(Script.ADMIT, sendSource)
                 .add(admit.run())
                 .add(admit.nonce())
                 .add(formatToken(admit.floor()))
                 .add(admit.longestLeaseMillis())
                 // The durable flag is stored in the admission marker. A node that has lost that marker cannot report
                 // the flag, so also use the set's setting.
-                .add(admit.durable() || set.durable() ? ONE : ZERO);
+                .add(admit.durable() || set.durable() ? FLAG_TRUE : FLAG_FALSE);
     }
 
     /** Encodes a probe of an external node. */
     CommandArguments encodeProbe(Look look, boolean sendSource) {
-        return encodeNodeRequest(Script.STATUS, sendSource)
+        return encodeStatusOrAdmissionRequest(Script.STATUS, sendSource)
                 .add(look.nonce())
                 .add(String.join(",", look.reached()))
                 .add(look.inUseMillis())
@@ -160,7 +160,7 @@ final class Scripts {
     CommandArguments encodeMembershipChange(Change change, boolean sendSource) {
         return switch (change) {
             case Change.Enter(var place, var expected, var member) ->
-                encodeNodeRequest(Script.STATUS, sendSource)
+                encodeStatusOrAdmissionRequest(Script.STATUS, sendSource)
                         .add(place)
                         .add(toText(expected))
                         .add(toText(member))
@@ -171,7 +171,7 @@ final class Scripts {
                         .add(toText(inherited))
                         .add("admit");
             case Change.Expel(var generation) ->
-                encodeNodeRequest(Script.STATUS, sendSource).add(generation).add("expel");
+                encodeStatusOrAdmissionRequest(Script.STATUS, sendSource).add(generation).add("expel");
         };
     }
 
@@ -183,7 +183,7 @@ final class Scripts {
         return member.turn() + "." + member.generation();
     }
 
-    private CommandArguments encodeNodeRequest(Script script, boolean sendSource) {
+    private CommandArguments encodeStatusOrAdmissionRequest(Script script, boolean sendSource) {
         return startScriptCall(script, sendSource, 3)
                 .add(admissionMarkerKey)
                 .add(maxTokenKey)
@@ -335,9 +335,9 @@ final class Scripts {
      */
     private static byte[] dirtyFlag(Departure departure) {
         return switch (departure) {
-            case IN_ORDER -> ZERO;
-            case VANISHED -> ONE;
-            case UNREPORTED -> DASH;
+            case IN_ORDER -> FLAG_FALSE;
+            case VANISHED -> FLAG_TRUE;
+            case UNREPORTED -> DIRTY_FLAG_UNCHANGED;
         };
     }
 

@@ -47,12 +47,12 @@ public final class SharedQuarantine implements AutoCloseable {
     private final Environment environment = new SystemEnvironment();
     private final List<SharedConnection> nodeConnections;
     private final Map<String, Redlock> enginesByUid = new HashMap<>();
-    private final IntConsumer clockRecoveryCountListener;
+    private final IntConsumer quarantinesEndedByWallClockListener;
     /**
      * The sum of {@link NodeStatus#recoveredByClock} over the open engines, as of the last report to
-     * {@link #clockRecoveryCountListener}.
+     * {@link #quarantinesEndedByWallClockListener}.
      */
-    private int reportedClockRecoveryCount;
+    private int reportedQuarantinesEndedByWallClock;
 
     private Environment.Timer idleTimer = () -> {};
     /**
@@ -89,7 +89,7 @@ public final class SharedQuarantine implements AutoCloseable {
      */
     public SharedQuarantine(NodeSet nodes, Optional<NodeResolver> resolver, IntConsumer onClockRecoveries) {
         this.nodes = nodes;
-        this.clockRecoveryCountListener = onClockRecoveries;
+        this.quarantinesEndedByWallClockListener = onClockRecoveries;
         this.sharedNodes = new SharedNodes(nodes, resolver);
         this.nodeConnections = IntStream.range(0, nodes.nodes().size())
                 .mapToObj(SharedConnection::new)
@@ -146,8 +146,8 @@ public final class SharedQuarantine implements AutoCloseable {
             }
         }
         enginesByUid.keySet().retainAll(uids);
-        clockRecoveryCountListener.accept(total - reportedClockRecoveryCount);
-        reportedClockRecoveryCount = ofOpenEngines;
+        quarantinesEndedByWallClockListener.accept(total - reportedQuarantinesEndedByWallClock);
+        reportedQuarantinesEndedByWallClock = ofOpenEngines;
     }
 
     /**
@@ -239,7 +239,7 @@ public final class SharedQuarantine implements AutoCloseable {
             try {
                 NodeConnection open = connect();
                 isConnected = true;
-                answer = open.call(scripts.encodeNodeRequest(request, false));
+                answer = open.call(scripts.encodeStatusOrAdmissionRequest(request, false));
             } catch (JedisDataException e) {
                 if (Failures.isNoScriptError(e)) {
                     disconnect(); // The handshake of the next connection reloads the scripts.
@@ -258,7 +258,7 @@ public final class SharedQuarantine implements AutoCloseable {
             try {
                 return answer instanceof List<?> list
                         ? Replies.parse(request, list)
-                        : Replies.decodeShortSuccess(request);
+                        : Replies.decodeIntegerSuccessReply(request);
             } catch (RuntimeException e) {
                 // Keep the connection. A set's users can write anything into its keys, so a malformed reply is not the
                 // node's fault, and other sets must keep working.

@@ -85,7 +85,7 @@ final class Timeouts {
      * Whether requests should not time out yet if a reply has arrived but is still unread. The delay is then not the
      * Redis node's fault: the reader thread may be starved of CPU while the timers still run.
      */
-    boolean mayDeferTimeoutsForReader(Tick now) {
+    boolean mayDeferTimeoutsForUnreadReply(Tick now) {
         long silent = unresponsiveStopwatch.elapsedNanos(now);
         return silent > CHECK_INTERVAL_NANOS && silent < MAX_READER_DELAY_NANOS;
     }

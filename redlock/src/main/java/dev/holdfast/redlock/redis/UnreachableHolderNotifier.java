@@ -15,7 +15,7 @@ import redis.clients.jedis.Protocol.Command;
  * @hidden
  */
 public final class UnreachableHolderNotifier {
-    private static final byte[] SCRIPT = Scripts.readScript("unreachable.lua");
+    private static final byte[] NOTIFY_UNREACHABLE_HOLDER_SCRIPT = Scripts.readScript("unreachable.lua");
 
     private UnreachableHolderNotifier() {}
 
@@ -32,7 +32,7 @@ public final class UnreachableHolderNotifier {
                 resolver,
                 (_, connection) -> {
                     connection.call(new CommandArguments(Command.EVAL)
-                            .add(SCRIPT)
+                            .add(NOTIFY_UNREACHABLE_HOLDER_SCRIPT)
                             .add(2)
                             .add(set.keys().waitQueueKey(roster))
                             .add(set.keys().entryKey(roster))
