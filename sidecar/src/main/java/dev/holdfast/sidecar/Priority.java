@@ -34,7 +34,7 @@ final class Priority {
      * How often this pod checks whether another pod is waiting for the lock, while it holds a lock that its own
      * application has never requested.
      */
-    private static final long WAITING_POD_CHECK_INTERVAL_NANOS =
+    private static final long CHECK_FOR_WAITING_POD_INTERVAL_NANOS =
             Duration.ofMillis(1500).toNanos();
 
     private final Election election;
@@ -54,7 +54,7 @@ final class Priority {
     private boolean isUnreachableFromKubernetes;
     private boolean wasNeverReady;
     private boolean hasHandOverTimeout;
-    private boolean isWaitingPodCheckPending;
+    private boolean isCheckForWaitingPodPending;
     private volatile Set<Flag> podConditionFlags = Set.of();
 
     /**
@@ -69,7 +69,7 @@ final class Priority {
         this.canApplicationLowerPriority = !start.mayWorkWithoutPolling();
         election.observe(event -> {
             if (event instanceof ElectionEvent.Acquired) {
-                scheduleWaitingPodCheck();
+                scheduleCheckForWaitingPod();
             }
         });
     }
@@ -77,7 +77,7 @@ final class Priority {
     synchronized void setIdleUntil(Optional<IdleUntil> updated) {
         idleUntil = updated.filter(_ -> canApplicationLowerPriority);
         publishPriorityAndFlags();
-        scheduleWaitingPodCheck();
+        scheduleCheckForWaitingPod();
     }
 
     /** Records whether the lock sets a hand-over timeout. This affects only {@link #podConditionFlags}, not the priority. */
@@ -214,7 +214,7 @@ final class Priority {
     }
 
     /** The current term, if the application has never requested the lock and no hand-over has begun. */
-    private synchronized Optional<ActiveTerm> currentTermIfNeverRequested() {
+    private synchronized Optional<ActiveTerm> currentTermIfAppNeverRequestedLock() {
         return election.term().filter(term -> isIdleBecauseLockNeverRequested() && !term.isHandingOver());
     }
 
@@ -223,13 +223,13 @@ final class Priority {
      * has never requested it. The checks of all locks are aligned to the same instants, so that the process wakes up
      * only once per interval.
      */
-    private synchronized void scheduleWaitingPodCheck() {
-        if (!isWaitingPodCheckPending && currentTermIfNeverRequested().isPresent()) {
-            isWaitingPodCheckPending = true;
+    private synchronized void scheduleCheckForWaitingPod() {
+        if (!isCheckForWaitingPodPending && currentTermIfAppNeverRequestedLock().isPresent()) {
+            isCheckForWaitingPodPending = true;
             environment.after(
-                    WAITING_POD_CHECK_INTERVAL_NANOS
-                            - Math.floorMod(environment.now().monotonic(), WAITING_POD_CHECK_INTERVAL_NANOS),
-                    () -> election.findRequestingWaiter().thenAccept(this::onWaitingPodCheckResult));
+                    CHECK_FOR_WAITING_POD_INTERVAL_NANOS
+                            - Math.floorMod(environment.now().monotonic(), CHECK_FOR_WAITING_POD_INTERVAL_NANOS),
+                    () -> election.findRequestingWaiter().thenAccept(this::onCheckForWaitingPodResult));
         }
     }
 
@@ -238,12 +238,12 @@ final class Priority {
      * Priority alone might select the wrong pod, because older sidecar versions report the highest priority even if
      * their application has never requested the lock.
      */
-    private synchronized void onWaitingPodCheckResult(Optional<String> waiter) {
-        waiter.ifPresent(successor -> currentTermIfNeverRequested()
+    private synchronized void onCheckForWaitingPodResult(Optional<String> waiter) {
+        waiter.ifPresent(successor -> currentTermIfAppNeverRequestedLock()
                 .ifPresent(term ->
-                        election.handOver(term.fencingToken(), successor, () -> confirmIdleHandOver(successor))));
-        isWaitingPodCheckPending = false;
-        scheduleWaitingPodCheck();
+                        election.handOver(term.fencingToken(), successor, () -> confirmHandOverOfUnrequestedLock(successor))));
+        isCheckForWaitingPodPending = false;
+        scheduleCheckForWaitingPod();
     }
 
     /**
@@ -251,8 +251,8 @@ final class Priority {
      * hand-over. Returns false to cancel it, because the application may have requested the lock and started to work
      * meanwhile.
      */
-    private boolean confirmIdleHandOver(String successor) {
-        if (currentTermIfNeverRequested().isEmpty()) {
+    private boolean confirmHandOverOfUnrequestedLock(String successor) {
+        if (currentTermIfAppNeverRequestedLock().isEmpty()) {
             return false;
         }
         log.atInfo()

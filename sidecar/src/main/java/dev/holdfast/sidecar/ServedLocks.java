@@ -83,7 +83,7 @@ record ServedLocks(List<ServedLock> all, Map<String, Redlock> enginesByNodeSetUi
     }
 
     /** Starts one {@link UnreachableWatch} for each node set that has Leader locks. */
-    void startUnreachableWatches(PodConditions pod, Environment environment) {
+    void startWatchesForPodUnreachableMarks(PodConditions pod, Environment environment) {
         ofType(ServedLeader.class)
                 .collect(groupingBy(ServedLeader::nodeSetUid, toMap(ServedLeader::name, ServedLeader::priority)))
                 .forEach((uid, locks) -> {
@@ -109,7 +109,7 @@ record ServedLocks(List<ServedLock> all, Map<String, Redlock> enginesByNodeSetUi
     void applyConfigChange(LockConfig before, LockConfig updated) {
         String name = updated.lock().name();
         if (!updated.multiClusterSharing().equals(before.multiClusterSharing())) {
-            updated.multiClusterSharing().ifPresent(sharing -> applySharingClustersChange(updated, sharing));
+            updated.multiClusterSharing().ifPresent(sharing -> updateClustersSharingNodeSet(updated, sharing));
         }
         all.stream().filter(lock -> lock.name().equals(name)).forEach(lock -> lock.applyConfigChange(before, updated));
         log.atInfo()
@@ -129,7 +129,7 @@ record ServedLocks(List<ServedLock> all, Map<String, Redlock> enginesByNodeSetUi
      * Applies a changed list of the clusters that share a node set. All locks of the set use one engine and carry the
      * same list, so the calls for the second and later locks have no effect.
      */
-    private void applySharingClustersChange(LockConfig lock, Sharing sharing) {
+    private void updateClustersSharingNodeSet(LockConfig lock, Sharing sharing) {
         Objects.requireNonNull(enginesByNodeSetUid.get(lock.nodeSet().uid())).shareWith(sharing.ownFirst());
         log.atInfo()
                 .addKeyValue("lock", lock.lock().name())

@@ -137,7 +137,7 @@ record Shutdown(
 
     /**
      * Hands over all locks, shards and keys. If the API server reports that the application has exited, they are
-     * released at once, or after {@link #releaseDelay} for a lock with a {@code lockDelay}. Otherwise this process
+     * released at once, or after {@link #releaseDelayAfterApplicationExit} for a lock with a {@code lockDelay}. Otherwise this process
      * keeps serving the application until its granted validity has ended and the kubelet has killed it. The leases in
      * Redis are set to expire at the time of that kill, in case this process dies first.
      */
@@ -158,7 +158,7 @@ record Shutdown(
             if (hasEnded.isDone()
                     && !hasEnded.join()
                     && podTermination.isKillImminent()
-                    && grantedValidityOutlastsPod()) {
+                    && isValidityGrantedBeyondPodTermination()) {
                 serveLastRequests(sigtermAt);
                 return;
             }
@@ -188,7 +188,7 @@ record Shutdown(
      * Whether the application was guaranteed a lock or shard beyond the time at which the kubelet is expected to report
      * the pod as terminated. Always false while this pod holds keys of a Mutex lock.
      */
-    private boolean grantedValidityOutlastsPod() {
+    private boolean isValidityGrantedBeyondPodTermination() {
         Duration reported = podTermination.servingTimeAfterSigterm().plus(KUBELET_TERMINATION_REPORT_DELAY);
         return keyLeaseRegistry.heldLeases().isEmpty()
                 && locks.elections().anyMatch(election -> election.promisedFor().compareTo(reported) > 0);
@@ -218,7 +218,7 @@ record Shutdown(
 
     private static void release(ServedLock lock) {
         lock.elections().stream()
-                .map(Shutdown::releaseDelay)
+                .map(Shutdown::releaseDelayAfterApplicationExit)
                 .max(Comparator.naturalOrder())
                 .ifPresent(Shutdown::sleep);
         lock.release();
@@ -230,7 +230,7 @@ record Shutdown(
      * rely on the lock. Waiting for the whole {@code lockDelay}, as after a crashed holder, could stop the work for
      * minutes in each rollout.
      */
-    private static Duration releaseDelay(Election election) {
+    private static Duration releaseDelayAfterApplicationExit(Election election) {
         return Collections.min(
                 List.of(election.promisedFor(), election.settings().lockDelay()));
     }

@@ -73,7 +73,7 @@ public final class SidecarMain {
     private static final int BLOCKED_THREAD_CHECK_INTERVAL_SECONDS = 10;
 
     /** Explains why a pod that was copied by {@code kubectl debug} acquires no locks. */
-    private static final String DEBUG_COPY_MESSAGE =
+    private static final String KUBECTL_DEBUG_POD_NO_LOCKS_MESSAGE =
             "this pod takes no lock, because it lacks the label holdfast.dev/inject: \"true\","
                     + " as a copy by kubectl debug does; to debug a pod with its locks, run kubectl debug without --copy-to";
 
@@ -115,7 +115,7 @@ public final class SidecarMain {
      * delayed if only the application itself can stop its work. It then waits until the application polls the lock or
      * follows its events, and so would notice the loss.
      */
-    private volatile Optional<ApiServer> apiForDelayedHandOvers = Optional.empty();
+    private volatile Optional<ApiServer> apiServerToAwaitWatcherBeforeHandOver = Optional.empty();
 
     private SidecarMain(SidecarConfig config, PreboundSocketTransport sockets) {
         this.config = config;
@@ -309,7 +309,7 @@ public final class SidecarMain {
         savedState.resume(() -> locks.resumeSavedLeases(metrics));
         ApiServer api = createApiServer().onApplicationRequest(podWatch::onApplicationActivity);
         if (startPolicy.delaysHandOverUntilApplicationWatchesLock()) {
-            apiForDelayedHandOvers = Optional.of(api);
+            apiServerToAwaitWatcherBeforeHandOver = Optional.of(api);
         }
         HealthServer health = createHealthServer()
                 .onPreStopHook(podTermination::onPreStopHook)
@@ -334,7 +334,7 @@ public final class SidecarMain {
             return;
         }
         if (config.isDebugCopy()) {
-            log.warn(startPolicy.formatNoLocksWarning(DEBUG_COPY_MESSAGE));
+            log.warn(startPolicy.formatNoLocksWarning(KUBECTL_DEBUG_POD_NO_LOCKS_MESSAGE));
             return;
         }
         apiListening.complete(null);
@@ -343,14 +343,14 @@ public final class SidecarMain {
         locks.start();
         // Connect to the Kubernetes API server last, because TLS would take event loop time from the first requests.
         podConditions.ifPresent(PodConditions::start);
-        podConditions.ifPresent(pod -> locks.startUnreachableWatches(pod, environment));
+        podConditions.ifPresent(pod -> locks.startWatchesForPodUnreachableMarks(pod, environment));
         configWatch.start();
         cpuWatch.start();
     }
 
     private ApiServer createApiServer() {
         return config.isDebugCopy()
-                ? ApiServer.withoutLocks(vertx, config.podName(), keyLeaseRegistry, DEBUG_COPY_MESSAGE)
+                ? ApiServer.withoutLocks(vertx, config.podName(), keyLeaseRegistry, KUBECTL_DEBUG_POD_NO_LOCKS_MESSAGE)
                 : new ApiServer(
                         vertx,
                         config.podName(),
@@ -379,7 +379,7 @@ public final class SidecarMain {
     }
 
     private HealthServer createHealthServer() {
-        Optional<String> whyNoLocks = Optional.of(DEBUG_COPY_MESSAGE).filter(_ -> config.isDebugCopy());
+        Optional<String> whyNoLocks = Optional.of(KUBECTL_DEBUG_POD_NO_LOCKS_MESSAGE).filter(_ -> config.isDebugCopy());
         Supplier<Optional<String>> whyNotStart = () -> startPolicy
                 .startupBlockReason(
                         whyNoLocks, () -> startupQuorumGate.startupBlockReason(enginesByNodeSetUid.values()))
@@ -393,7 +393,7 @@ public final class SidecarMain {
     }
 
     private void onHandOverRequest(String lock, ResignRequest request) {
-        apiForDelayedHandOvers.ifPresentOrElse(
+        apiServerToAwaitWatcherBeforeHandOver.ifPresentOrElse(
                 api -> {
                     log.atInfo()
                             .addKeyValue("lock", lock)

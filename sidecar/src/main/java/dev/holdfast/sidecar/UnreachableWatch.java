@@ -34,7 +34,7 @@ final class UnreachableWatch {
      */
     private static final long POLL_INTERVAL_NANOS = Duration.ofSeconds(1).toNanos();
 
-    private final Roster unreachableMarksInRedis;
+    private final Roster rosterOfPodsMarkedUnreachable;
     private final Supplier<CompletableFuture<?>> resendPodConditions;
     private final Environment environment;
     private final Map<String, Priority> priorityByLock;
@@ -43,7 +43,7 @@ final class UnreachableWatch {
      * The locks for which the operator has marked this pod as unreachable. Each future completes when the API server
      * has responded to this pod again.
      */
-    private final Map<String, CompletableFuture<?>> apiServerResponseByUnreachableLock = new HashMap<>();
+    private final Map<String, CompletableFuture<?>> apiServerReachableAgainByMarkedLock = new HashMap<>();
 
     private boolean isPolling;
 
@@ -55,18 +55,18 @@ final class UnreachableWatch {
      * @param priorityByLock the priority of each Leader lock, by the lock's name
      */
     UnreachableWatch(
-            Roster unreachableMarksInRedis,
+            Roster rosterOfPodsMarkedUnreachable,
             Supplier<CompletableFuture<?>> resendPodConditions,
             Environment environment,
             Map<String, Priority> priorityByLock) {
-        this.unreachableMarksInRedis = unreachableMarksInRedis;
+        this.rosterOfPodsMarkedUnreachable = rosterOfPodsMarkedUnreachable;
         this.resendPodConditions = resendPodConditions;
         this.environment = environment;
         this.priorityByLock = Map.copyOf(priorityByLock);
     }
 
     void start() {
-        unreachableMarksInRedis.watch(
+        rosterOfPodsMarkedUnreachable.watch(
                 () -> readUnreachableMarks(markedLocks -> markedLocks.ifPresent(this::applyUnreachableMarks)));
     }
 
@@ -76,15 +76,15 @@ final class UnreachableWatch {
      * block.
      */
     private void readUnreachableMarks(Consumer<Optional<Set<String>>> onRead) {
-        unreachableMarksInRedis.enlist(
+        rosterOfPodsMarkedUnreachable.enlist(
                 "", Duration.ZERO, read -> environment.after(0, () -> onRead.accept(read.map(Map::keySet))));
     }
 
     private synchronized void applyUnreachableMarks(Set<String> markedLocks) {
         priorityByLock.forEach((lock, priority) -> {
-            CompletableFuture<?> response = apiServerResponseByUnreachableLock.get(lock);
+            CompletableFuture<?> response = apiServerReachableAgainByMarkedLock.get(lock);
             if (response == null && markedLocks.contains(lock)) {
-                apiServerResponseByUnreachableLock.put(lock, resendPodConditions.get());
+                apiServerReachableAgainByMarkedLock.put(lock, resendPodConditions.get());
                 priority.setUnreachableFromKubernetes(true);
                 log.atWarn()
                         .addKeyValue("lock", lock)
@@ -93,12 +93,12 @@ final class UnreachableWatch {
             } else if (response != null && response.isDone() && !markedLocks.contains(lock)) {
                 // A missing mark does not prove that the pod is reachable, because the mark also disappears when the
                 // Pod object is deleted. So the API server must have responded too.
-                apiServerResponseByUnreachableLock.remove(lock);
+                apiServerReachableAgainByMarkedLock.remove(lock);
                 priority.setUnreachableFromKubernetes(false);
                 log.atInfo().addKeyValue("lock", lock).log("the operator reaches this pod again");
             }
         });
-        if (!isPolling && !apiServerResponseByUnreachableLock.isEmpty()) {
+        if (!isPolling && !apiServerReachableAgainByMarkedLock.isEmpty()) {
             isPolling = true;
             environment.after(POLL_INTERVAL_NANOS, () -> readUnreachableMarks(this::onPollResult));
         }
@@ -106,8 +106,8 @@ final class UnreachableWatch {
 
     private synchronized void onPollResult(Optional<Set<String>> markedLocks) {
         isPolling = false;
-        applyUnreachableMarks(markedLocks.orElseGet(() -> Set.copyOf(apiServerResponseByUnreachableLock.keySet())));
-        apiServerResponseByUnreachableLock
+        applyUnreachableMarks(markedLocks.orElseGet(() -> Set.copyOf(apiServerReachableAgainByMarkedLock.keySet())));
+        apiServerReachableAgainByMarkedLock
                 .keySet()
                 .forEach(
                         lock -> Objects.requireNonNull(priorityByLock.get(lock)).yieldToReachablePod());
