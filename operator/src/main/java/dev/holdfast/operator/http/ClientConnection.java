@@ -96,13 +96,13 @@ final class ClientConnection extends LimitedConnection {
     }
 
     @Override
-    public boolean isBusy() {
+    public boolean isProcessingRequest() {
         return pendingExchange != null && pendingExchange.isBeingProcessed();
     }
 
     @Override
     public boolean isSubjectToRequestTimeout() {
-        return !isBusy() && (isReceivingHandshakeOrRequest() || pendingExchange != null || unreadResponseBytes() > 0);
+        return !isProcessingRequest() && (isReceivingHandshakeOrRequest() || pendingExchange != null || unreadResponseBytes() > 0);
     }
 
     @Override

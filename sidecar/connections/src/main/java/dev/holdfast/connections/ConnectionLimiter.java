@@ -30,7 +30,7 @@ public abstract class ConnectionLimiter<C extends LimitedConnection> implements 
      * The number of periodic checks after which a timeout expires. Timeouts count checks instead of elapsed time, so
      * that a pause of this process does not count against its clients.
      */
-    private static final int CHECKS_PER_TIMEOUT = 12;
+    private static final int PERIODIC_CHECKS_UNTIL_TIMEOUT = 12;
 
     private static final Duration MIN_WARNING_INTERVAL = Duration.ofMinutes(1);
 
@@ -118,7 +118,7 @@ public abstract class ConnectionLimiter<C extends LimitedConnection> implements 
         connection.installInPipeline(() -> onConnectionChanged(connection));
         if (!isIdleTimeoutTimerRunning) {
             isIdleTimeoutTimerRunning = true;
-            vertx.setPeriodic(limits.idleTimeout().dividedBy(CHECKS_PER_TIMEOUT).toMillis(), _ -> checkIdleTimeouts());
+            vertx.setPeriodic(limits.idleTimeout().dividedBy(PERIODIC_CHECKS_UNTIL_TIMEOUT).toMillis(), _ -> checkIdleTimeouts());
         }
         Channel listener = connection.channel().parent();
         if (listener.pipeline().get(AcceptThrottle.class) == null) {
@@ -128,7 +128,7 @@ public abstract class ConnectionLimiter<C extends LimitedConnection> implements 
         if (openConnections.size() > limits.maxConnections()) {
             // The list is never empty, because the new connection is not busy.
             evictConnection(
-                    openConnections.values().stream().filter(it -> !it.isBusy()).toList());
+                    openConnections.values().stream().filter(it -> !it.isProcessingRequest()).toList());
         }
     }
 
@@ -139,7 +139,7 @@ public abstract class ConnectionLimiter<C extends LimitedConnection> implements 
         } else if (!isRequestTimeoutTimerRunning && connection.isSubjectToRequestTimeout()) {
             isRequestTimeoutTimerRunning = true;
             vertx.setPeriodic(
-                    limits.requestTimeout().dividedBy(CHECKS_PER_TIMEOUT).toMillis(), this::checkRequestTimeouts);
+                    limits.requestTimeout().dividedBy(PERIODIC_CHECKS_UNTIL_TIMEOUT).toMillis(), this::checkRequestTimeouts);
         }
         // Guard against re-entry: rejecting a request writes a response, which calls this method again.
         if (updateBufferedBytes(connection) > 0
@@ -181,7 +181,7 @@ public abstract class ConnectionLimiter<C extends LimitedConnection> implements 
                 .filter(LimitedConnection::isSubjectToRequestTimeout)
                 .toList();
         unfinished.stream()
-                .filter(it -> it.requestTimeoutCheckCount++ >= CHECKS_PER_TIMEOUT)
+                .filter(it -> it.elapsedRequestTimeoutChecks++ >= PERIODIC_CHECKS_UNTIL_TIMEOUT)
                 .forEach(this::closeOnTimeout);
         if (unfinished.isEmpty()) { // Stop the timer, so that an idle process does not wake up.
             isRequestTimeoutTimerRunning = false;
@@ -191,7 +191,7 @@ public abstract class ConnectionLimiter<C extends LimitedConnection> implements 
 
     private void checkIdleTimeouts() {
         List.copyOf(openConnections.values()).stream()
-                .filter(it -> !it.isBusy() && it.idleCheckCount++ >= CHECKS_PER_TIMEOUT)
+                .filter(it -> !it.isProcessingRequest() && it.elapsedIdleTimeoutChecks++ >= PERIODIC_CHECKS_UNTIL_TIMEOUT)
                 .forEach(this::closeOnTimeout);
     }
 

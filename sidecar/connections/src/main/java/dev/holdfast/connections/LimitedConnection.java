@@ -31,18 +31,18 @@ public abstract class LimitedConnection extends ByteToMessageDecoder {
      * How many periodic checks have found this connection idle since its last response. The limiter measures the idle
      * timeout by this count.
      */
-    int idleCheckCount;
+    int elapsedIdleTimeoutChecks;
 
     /**
      * How many periodic checks have counted towards the request timeout since {@link #beginRequestPhase}. The limiter closes
      * the connection when the count gets too high.
      */
-    int requestTimeoutCheckCount;
+    int elapsedRequestTimeoutChecks;
 
     private final HttpConnection http;
     private final Channel channel;
     private final DecoderLimits decoderLimits;
-    private Runnable limiterCallback = () -> {};
+    private Runnable notifyLimiterOfChange = () -> {};
     private @Nullable RequestParser parser;
     private long requestPhaseStartNanos = System.nanoTime();
     private boolean acceptsMoreRequests = true;
@@ -78,7 +78,7 @@ public abstract class LimitedConnection extends ByteToMessageDecoder {
     }
 
     /** Whether the server is processing a request of this connection. The limiter never closes a busy connection. */
-    public abstract boolean isBusy();
+    public abstract boolean isProcessingRequest();
 
     /**
      * Whether the request timeout currently applies to this connection, for example because a request is incomplete.
@@ -98,7 +98,7 @@ public abstract class LimitedConnection extends ByteToMessageDecoder {
 
     /** Installs this decoder in the channel's pipeline. Call it before anything has been read. */
     final void installInPipeline(Runnable observer) {
-        limiterCallback = observer;
+        notifyLimiterOfChange = observer;
         channel.config()
                 .setRecvByteBufAllocator(new FixedRecvByteBufAllocator(decoderLimits.readBufferBytes())
                         .maxMessagesPerRead(MAX_READS_PER_WAKEUP));
@@ -151,11 +151,11 @@ public abstract class LimitedConnection extends ByteToMessageDecoder {
      */
     protected final void beginRequestPhase() {
         requestPhaseStartNanos = System.nanoTime();
-        requestTimeoutCheckCount = 0;
+        elapsedRequestTimeoutChecks = 0;
     }
 
     protected final void notifyLimiter() {
-        limiterCallback.run();
+        notifyLimiterOfChange.run();
     }
 
     /** Discards all further requests, and closes the connection after the response to the current one. */
@@ -166,7 +166,7 @@ public abstract class LimitedConnection extends ByteToMessageDecoder {
     /** Resets the timeouts and resumes decoding. Call it when a response has been written. */
     protected final void onResponseWritten() {
         assert Context.isOnEventLoopThread();
-        idleCheckCount = 0;
+        elapsedIdleTimeoutChecks = 0;
         if (!isReceivingRequest) {
             beginRequestPhase();
         }

@@ -47,18 +47,18 @@ final class Connection extends LimitedConnection {
 
     /** Whether a call is running, waiting or streaming. A call whose body is still incomplete does not count. */
     @Override
-    public boolean isBusy() {
+    public boolean isProcessingRequest() {
         return currentCall != null && !currentCall.awaitsBody();
     }
 
     @Override
     protected boolean awaitsResponse() {
-        return isBusy();
+        return isProcessingRequest();
     }
 
     @Override
     public boolean isSubjectToRequestTimeout() {
-        return isReceivingRequest() && !isBusy();
+        return isReceivingRequest() && !isProcessingRequest();
     }
 
     /**
@@ -75,7 +75,7 @@ final class Connection extends LimitedConnection {
      */
     @Override
     public long bufferedBytes() {
-        if (isBusy()) {
+        if (isProcessingRequest()) {
             return 0;
         }
         // The byte counts are doubled, because buffers grow by doubling.
