@@ -297,8 +297,8 @@ final class Call {
      * Reserves capacity for this call as a long poll or event stream, until it completes. If the limit is reached,
      * responds with status 429 and returns false.
      */
-    boolean tryRegisterAsWaiting() {
-        if (!connectionLimiter.tryRegisterAsWaiting(this)) {
+    boolean tryReserveWaitingCallCapacity() {
+        if (!connectionLimiter.tryReserveWaitingCallCapacity(this)) {
             reject(new Problem(
                     429,
                     "Too Many Requests",

@@ -44,7 +44,7 @@ final class ClusterHolderRoutes {
     void registerRoutes(Routes routes) {
         routes.get(PATH, locks.withLeaderLock((call, lock) -> {
             RequestParams.parseQuery(call);
-            if (!respondIfLeader(call, lock.election(), false) && call.tryRegisterAsWaiting()) {
+            if (!respondIfLeader(call, lock.election(), false) && call.tryReserveWaitingCallCapacity()) {
                 inspectAndRespond(call, lock.election(), false);
             }
         }));
@@ -56,13 +56,13 @@ final class ClusterHolderRoutes {
      */
     void registerHealthPortRoutes(Routes routes) {
         routes.get(PATH, locks.withLeaderLock((call, lock) -> {
-            if (!respondIfLeader(call, lock.election(), true) && tryRegisterAsWaitingOnHealthPort(call)) {
+            if (!respondIfLeader(call, lock.election(), true) && tryReserveHealthPortWaitingCallCapacity(call)) {
                 inspectAndRespond(call, lock.election(), true);
             }
         }));
     }
 
-    private boolean tryRegisterAsWaitingOnHealthPort(Call call) {
+    private boolean tryReserveHealthPortWaitingCallCapacity(Call call) {
         if (healthPortWaitingCallCount >= MAX_HEALTH_PORT_WAITING_CALLS) {
             call.reject(new Problem(
                     429,

@@ -97,7 +97,7 @@ final class Connections extends ConnectionLimiter<Connection> {
     }
 
     /** Counts a call as a long poll or event stream until it completes. Returns false if the limit is reached. */
-    boolean tryRegisterAsWaiting(Call call) {
+    boolean tryReserveWaitingCallCapacity(Call call) {
         assert Context.isOnEventLoopThread();
         if (waitingCallCount.incrementAndGet() > maxWaitingCalls) {
             waitingCallCount.decrementAndGet();

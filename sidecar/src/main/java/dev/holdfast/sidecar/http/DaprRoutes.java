@@ -81,7 +81,7 @@ final class DaprRoutes {
     private void lock(Call call, Mutex mutex, DaprBody body) {
         KeyAndOwner wanted = parseKeyAndOwner(mutex, body);
         Duration expiry = body.expiry(mutex.maxHold());
-        if (call.tryRegisterAsWaiting()) {
+        if (call.tryReserveWaitingCallCapacity()) {
             lock(call, mutex, wanted, new AcquireOptions(expiry, Contender.WHILE_OVERDUE, false));
         }
     }
@@ -108,7 +108,7 @@ final class DaprRoutes {
         warnOfSeveralHolders(lease);
         boolean isHeld = lease.grantValidityUntilDeadline();
         if (isHeld) {
-            registerOwner(wanted.owner(), lease);
+            indexLeaseByOwner(wanted.owner(), lease);
         } else {
             lease.releaseUnacknowledged();
         }
@@ -134,11 +134,11 @@ final class DaprRoutes {
      */
     void registerResumedLease(KeyLease lease) {
         if (lease.caller().kind() == Caller.Kind.OWNER) {
-            registerOwner(CallerDigest.parse(lease.caller().identityHash()), lease);
+            indexLeaseByOwner(CallerDigest.parse(lease.caller().identityHash()), lease);
         }
     }
 
-    private void registerOwner(CallerDigest owner, KeyLease lease) {
+    private void indexLeaseByOwner(CallerDigest owner, KeyLease lease) {
         leasesByOwner.put(owner, lease);
         lease.whenEnded().thenRun(() -> leasesByOwner.remove(owner, lease));
     }

@@ -19,16 +19,16 @@ final class ElectionEventDispatcher {
 
     private final Election election;
     private final Set<Listener> listeners = ConcurrentHashMap.newKeySet();
-    private final AtomicReference<@Nullable Runnable> pendingActionForNextRequest = new AtomicReference<>();
-    private volatile boolean isAtRisk;
+    private final AtomicReference<@Nullable Runnable> actionToRunOnNextApplicationRequest = new AtomicReference<>();
+    private volatile boolean isLeaseAtRiskOfExpiry;
 
     /** Subscribes to the election. Create it before the election starts, so that it misses no events. */
     ElectionEventDispatcher(Election election) {
         this.election = election;
         election.addListener(event -> {
             switch (event) {
-                case ElectionEvent.AtRisk _ -> isAtRisk = true;
-                case ElectionEvent.Recovered _, ElectionEvent.Acquired _, ElectionEvent.Lost _ -> isAtRisk = false;
+                case ElectionEvent.AtRisk _ -> isLeaseAtRiskOfExpiry = true;
+                case ElectionEvent.Recovered _, ElectionEvent.Acquired _, ElectionEvent.Lost _ -> isLeaseAtRiskOfExpiry = false;
                 default -> {}
             }
             return CompletableFuture.allOf(listeners.stream()
@@ -38,8 +38,8 @@ final class ElectionEventDispatcher {
     }
 
     /** Whether this pod holds the lock, but renewals are failing and less than half of the lease is left. */
-    boolean isAtRisk() {
-        return isAtRisk;
+    boolean isLeaseAtRiskOfExpiry() {
+        return isLeaseAtRiskOfExpiry;
     }
 
     /**
@@ -47,7 +47,7 @@ final class ElectionEventDispatcher {
      * the application whether it holds the lock.
      */
     void onApplicationRequest() {
-        Runnable waiting = pendingActionForNextRequest.getAndSet(null);
+        Runnable waiting = actionToRunOnNextApplicationRequest.getAndSet(null);
         if (waiting != null) {
             waiting.run();
         }
@@ -58,7 +58,7 @@ final class ElectionEventDispatcher {
      * application's next request for the lock. See {@link ApiServer#runWhenApplicationWatches}.
      */
     void runWhenApplicationWatches(Runnable action) {
-        pendingActionForNextRequest.set(action);
+        actionToRunOnNextApplicationRequest.set(action);
         if (!listeners.isEmpty()) {
             onApplicationRequest();
         }

@@ -86,7 +86,7 @@ final class EventStream {
         /**
          * Whether one change can produce several events, so that the stream must check for another after each write.
          */
-        default boolean mayEmitSeveralEvents() {
+        default boolean mayEmitSeveralEventsPerChange() {
             return false;
         }
     }
@@ -125,7 +125,7 @@ final class EventStream {
             lastSentState = current;
             event.ifPresent(name -> write(Buffer.buffer((name.isEmpty() ? "" : "event: " + name + "\n") + "data: "
                     + current.json().encode() + "\n\n")));
-            if (event.isEmpty() || !source.mayEmitSeveralEvents()) {
+            if (event.isEmpty() || !source.mayEmitSeveralEventsPerChange()) {
                 return;
             }
         }

@@ -100,10 +100,10 @@ public final class HealthServer {
             respondToProbe(call, why);
         } else if (mayApplicationStart() || !call.query().contains("wait")) {
             respondToStartupProbe(call);
-        } else if (call.tryRegisterAsWaiting()) {
+        } else if (call.tryReserveWaitingCallCapacity()) {
             ElectionEventDispatcher.longPoll(
                     call, locksRequiredForStart, this::mayApplicationStart, STARTUP_PROBE_WAIT_TIMEOUT, () -> {
-                        stopOnLossGuard.ifPresent(StopOnLossGuard::handOverShortLeases);
+                        stopOnLossGuard.ifPresent(StopOnLossGuard::handOverLeasesShorterThanStopTimeout);
                         respondToStartupProbe(call);
                     });
         }
@@ -122,7 +122,7 @@ public final class HealthServer {
 
     private void respondToStartupProbe(Call call) {
         boolean mayStart = mayApplicationStart()
-                && stopOnLossGuard.map(StopOnLossGuard::tryGrantStartupValidity).orElse(true);
+                && stopOnLossGuard.map(StopOnLossGuard::tryGrantValidityForContainerStart).orElse(true);
         if (mayStart) { // Grant validity, because the application starts now and relies on its locks.
             locksRequiredForStart.forEach(lock -> lock.election().promise());
         }

@@ -51,7 +51,7 @@ final class LeaderElectorRoutes {
     }
 
     private void streamEvents(Call call, LeaderLock lock) {
-        if (call.tryRegisterAsWaiting()) {
+        if (call.tryReserveWaitingCallCapacity()) {
             EventStream stream = new EventStream(call, new HolderNameEventSource(lock));
             lock.eventDispatcher().listen(call, stream::sendIfChanged);
             stream.start();

@@ -122,7 +122,7 @@ final class LeaderRoutes {
      * then be given a term that it cannot use.
      */
     private static void handleLeaderPoll(Call call, LeaderLock lock) {
-        Election election = recordSupervisorAndGetElection(call, lock);
+        Election election = getElectionAndRecordIfFromHoldfastRun(call, lock);
         RequestParams query = RequestParams.parseQuery(call, "until", "timeout");
         Optional<String> until = query.optionalString("until");
         Optional<Duration> timeout =
@@ -135,7 +135,7 @@ final class LeaderRoutes {
         }
         if (until.isEmpty() || call.workerHeaders().isPresent()) {
             respondToPoll(call, lock, _ -> 200);
-        } else if (call.tryRegisterAsWaiting()) {
+        } else if (call.tryReserveWaitingCallCapacity()) {
             lock.workers().recordRequestWithoutWorkerId(call);
             Tick requestedAt = election.now();
             ElectionEventDispatcher.longPoll(
@@ -154,7 +154,7 @@ final class LeaderRoutes {
      * Returns the lock's election. If the request comes from holdfast-run, it first records that holdfast-run
      * supervises the application, and whether the application's last start failed.
      */
-    private static Election recordSupervisorAndGetElection(Call call, LeaderLock lock) {
+    private static Election getElectionAndRecordIfFromHoldfastRun(Call call, LeaderLock lock) {
         if (call.isFromHoldfastRun()) {
             lock.election().supervise();
             lock.workers().coordinator().recordSupervisedProgramStartResult(call.hasChildProcessFailedToStart());
@@ -189,7 +189,7 @@ final class LeaderRoutes {
     }
 
     private static void handleResign(Call call, LeaderLock lock) {
-        Election election = recordSupervisorAndGetElection(call, lock);
+        Election election = getElectionAndRecordIfFromHoldfastRun(call, lock);
         RequestParams.parseQuery(call);
         RequestParams body = RequestParams.parseBody(
                 call,
@@ -209,7 +209,7 @@ final class LeaderRoutes {
         Supplier<Optional<Duration>> podStandDown = () -> workers.standDownDuration(call, standDown);
         CompletableFuture<Boolean> leaving = token.map(fencingToken ->
                         lock.resign(call.workerId(), fencingToken, call.wasChildProcessKilled(), podStandDown))
-                .orElseGet(() -> workers.mayHandOver(call, election)
+                .orElseGet(() -> workers.mayCallerStartHandOver(call, election)
                         ? election.handOver(podStandDown.get())
                         : CompletableFuture.completedFuture(false));
         call.whenReady(leaving, wasLeading -> {
@@ -231,8 +231,8 @@ final class LeaderRoutes {
             // Register a no-op listener, which signals that the application watches the lock. In a pod that runs only
             // while it holds the lock (WhenHeld), a requested hand-over waits for that signal.
             lock.eventDispatcher().listen(call, () -> {});
-            lock.workers().serveDedicatedStream(call, call.workerHeaders().get().id());
-        } else if (call.tryRegisterAsWaiting()) {
+            lock.workers().serveDedicatedWorkerEventStream(call, call.workerHeaders().get().id());
+        } else if (call.tryReserveWaitingCallCapacity()) {
             lock.workers().recordRequestWithoutWorkerId(call);
             EventStream stream = new EventStream(call, new LeaderEventSource(lock));
             lock.eventDispatcher().listen(call, stream::sendIfChanged);
@@ -252,7 +252,7 @@ final class LeaderRoutes {
         public State state(boolean willBeSent) {
             Election election = lock.election();
             JsonObject json = LockState.render(election, willBeSent ? lock.grantValidity() : election.leadership());
-            return new State(json, lock.eventDispatcher().isAtRisk() && json.getBoolean("held"));
+            return new State(json, lock.eventDispatcher().isLeaseAtRiskOfExpiry() && json.getBoolean("held"));
         }
 
         @Override

@@ -43,14 +43,14 @@ final class LockWorkers implements WorkerHost {
      * How long this pod stops campaigning, at most, when one worker resigns while another of its workers wants the
      * lock. The delay lets other pods go first, because this pod's remaining workers may be about to exit too.
      */
-    private static final Duration OTHER_PODS_HEAD_START = Duration.ofMillis(500);
+    private static final Duration MAX_STAND_DOWN_IF_SIBLING_WORKER_WAITS = Duration.ofMillis(500);
 
     /**
      * How many times a CPU-starved pod checks for a standby that is not starved, before it also hands over to a starved
      * one. It checks once per second. Starvation makes workers look unresponsive, so two starved pods would otherwise
      * pass their locks back and forth, which takes all their CPU.
      */
-    private static final int MAX_CHECKS_FOR_UNSTARVED_STANDBY = 30;
+    private static final int MAX_CHECKS_BEFORE_USING_CPU_STARVED_STANDBY = 30;
 
     private final Context context;
     private final BooleanSupplier isCpuStarved;
@@ -68,7 +68,7 @@ final class LockWorkers implements WorkerHost {
      * The callbacks that ask a worker to poll. There is one for each worker that shares the {@link ProcessStream} of
      * its process.
      */
-    private final Set<Runnable> pollRequestCallbacks = new HashSet<>();
+    private final Set<Runnable> promptWorkerToPollCallbacks = new HashSet<>();
 
     private long pollEventSequenceNumber;
     private int standbyChecksWhileCpuStarved;
@@ -202,7 +202,7 @@ final class LockWorkers implements WorkerHost {
     }
 
     /** Whether the caller may start a hand-over. A worker may do so only if the current term is assigned to it. */
-    boolean mayHandOver(Call call, Election election) {
+    boolean mayCallerStartHandOver(Call call, Election election) {
         return call.workerHeaders().isEmpty()
                 || call.workerId().equals(election.term().map(ActiveTerm::worker));
     }
@@ -236,7 +236,7 @@ final class LockWorkers implements WorkerHost {
                 .filter(worker -> workerCoordinator.isTermWantedByOtherWorker(worker.id()))
                 .isPresent();
         return othersWait
-                ? Optional.of(min(requested.orElse(OTHER_PODS_HEAD_START), OTHER_PODS_HEAD_START))
+                ? Optional.of(min(requested.orElse(MAX_STAND_DOWN_IF_SIBLING_WORKER_WAITS), MAX_STAND_DOWN_IF_SIBLING_WORKER_WAITS))
                 : requested;
     }
 
@@ -252,8 +252,8 @@ final class LockWorkers implements WorkerHost {
      * Serves a worker's dedicated event stream. Its events ask the worker to poll, and its closing shows that the
      * worker has exited.
      */
-    void serveDedicatedStream(Call call, String worker) {
-        if (!call.tryRegisterAsWaiting()) {
+    void serveDedicatedWorkerEventStream(Call call, String worker) {
+        if (!call.tryReserveWaitingCallCapacity()) {
             return;
         }
         EventStream stream = new EventStream(call, new PollEventSource(), INFINITE_STALL_TIMEOUT);
@@ -274,10 +274,10 @@ final class LockWorkers implements WorkerHost {
      * @return the callback to run when the worker stops using that stream
      */
     Consumer<WorkerCoordinator.DisconnectCause> connectViaProcessStream(String worker, Runnable wake) {
-        pollRequestCallbacks.add(wake);
+        promptWorkerToPollCallbacks.add(wake);
         workerCoordinator.onConnected(worker);
         return disconnectCause -> {
-            pollRequestCallbacks.remove(wake);
+            promptWorkerToPollCallbacks.remove(wake);
             workerCoordinator.onDisconnected(worker, disconnectCause);
         };
     }
@@ -286,7 +286,7 @@ final class LockWorkers implements WorkerHost {
      * Closes a worker's dedicated event stream from the sidecar's side, after the worker has moved to the stream of its
      * process. If the worker closed it, that would signal that its work has ended.
      */
-    void closeDedicatedStream(String worker) {
+    void closeDedicatedWorkerEventStream(String worker) {
         if (workerIdsByStream.containsValue(worker)) {
             Map.copyOf(workerIdsByStream).forEach((stream, streamWorker) -> {
                 if (streamWorker.equals(worker)) {
@@ -335,7 +335,7 @@ final class LockWorkers implements WorkerHost {
     @Override
     public void notifyWorkersToPoll() {
         pollEventSequenceNumber++;
-        pollRequestCallbacks.forEach(Runnable::run);
+        promptWorkerToPollCallbacks.forEach(Runnable::run);
         if (!workerIdsByStream.isEmpty()) {
             runLater(() -> List.copyOf(workerIdsByStream.keySet()).forEach(EventStream::sendIfChanged));
         }
@@ -348,7 +348,7 @@ final class LockWorkers implements WorkerHost {
         }
         isStandbyCheckInFlight = true;
         boolean needsUnstarvedStandby =
-                isCpuStarved.getAsBoolean() && standbyChecksWhileCpuStarved++ < MAX_CHECKS_FOR_UNSTARVED_STANDBY;
+                isCpuStarved.getAsBoolean() && standbyChecksWhileCpuStarved++ < MAX_CHECKS_BEFORE_USING_CPU_STARVED_STANDBY;
         firstElection
                 .isBetterWaiting(needsUnstarvedStandby ? Standing.DEGRADED : Standing.FAILING)
                 .thenAccept(isWaiting -> runLater(() -> {
@@ -386,7 +386,7 @@ final class LockWorkers implements WorkerHost {
     public void onReport(WorkerReport report) {
         if (!report.areAllWorkersGone()) {
             standbyChecksWhileCpuStarved = 0;
-        } else if (shards.isPresent() && !hasResigned()) {
+        } else if (shards.isPresent() && !hasPodResignedFromShardsLock()) {
             leaveShardRosterFor(Duration.ZERO); // Leave now, or the pod would get shards for 10 s after the last poll.
         }
         onReport.accept(report);
@@ -395,7 +395,7 @@ final class LockWorkers implements WorkerHost {
     /**
      * Whether this pod has resigned from a Shards lock, and may not rejoin yet. Until then, its polls get it no shards.
      */
-    boolean hasResigned() {
+    boolean hasPodResignedFromShardsLock() {
         return shards.flatMap(Shards::obstacle).equals(Optional.of(Shards.Obstacle.RESIGNED));
     }
 

@@ -131,7 +131,7 @@ final class MutexRoutes {
                 body.optionalString("requestId").map(text -> IdempotencyCache.cacheKey(mutex.lockName(), key, text));
         if (call.cancelsEarlierAcquire()) {
             handleCancel(call, mutex, acquireOptions, id);
-        } else if (call.tryRegisterAsWaiting()) {
+        } else if (call.tryReserveWaitingCallCapacity()) {
             acquire(call, mutex, caller -> mutex.acquire(key, acquireOptions, caller), acquireOptions, id, mutex.now());
         }
     }
@@ -153,7 +153,7 @@ final class MutexRoutes {
                 body.optionalString("requestId").map(text -> IdempotencyCache.cacheKey(mutex.lockName(), keys, text));
         if (call.cancelsEarlierAcquire()) {
             handleCancel(call, mutex, acquireOptions, id);
-        } else if (call.tryRegisterAsWaiting()) {
+        } else if (call.tryReserveWaitingCallCapacity()) {
             acquire(
                     call,
                     mutex,
@@ -306,7 +306,7 @@ final class MutexRoutes {
         Key key = keyFromPath(call);
         Duration wait = query.optionalDuration("wait", Duration.ZERO, RequestParams.MAX_WAIT)
                 .orElse(Duration.ZERO);
-        if (call.tryRegisterAsWaiting()) {
+        if (call.tryReserveWaitingCallCapacity()) {
             AcquireOptions acquireOptions = new AcquireOptions(mutex.leaseDuration(), wait, true);
             acquire(
                     call,

@@ -19,7 +19,7 @@ final class PollIntervalTracker {
 
     private long recordedIntervalCount;
     private @Nullable Tick lastPollAt;
-    private boolean releasesShardsEarly;
+    private boolean canAppReleaseShardsBeforeExpiry;
 
     void onPoll(Tick now) {
         if (lastPollAt != null) {
@@ -34,8 +34,8 @@ final class PollIntervalTracker {
      * {@code finished=true}, resigning, using a worker id or streaming events. From then on, it is told immediately
      * when a shard is moving to another pod.
      */
-    void markReleasesShardsEarly() {
-        releasesShardsEarly = true;
+    void markAppCanReleaseShardsBeforeExpiry() {
+        canAppReleaseShardsBeforeExpiry = true;
     }
 
     /**
@@ -47,6 +47,6 @@ final class PollIntervalTracker {
         long notice = Math.max(
                 MIN_HAND_OVER_NOTICE_NANOS,
                 2 * Arrays.stream(recentIntervalsNanos).max().orElseThrow());
-        return !releasesShardsEarly && recordedIntervalCount > 0 && validity.toNanos() > notice;
+        return !canAppReleaseShardsBeforeExpiry && recordedIntervalCount > 0 && validity.toNanos() > notice;
     }
 }

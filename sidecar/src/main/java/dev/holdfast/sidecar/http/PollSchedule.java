@@ -31,7 +31,7 @@ final class PollSchedule {
      *
      * @param nowMillis the monotonic time in milliseconds
      */
-    void align(long nowMillis, List<JsonObject> responses) {
+    void alignWithScheduledPolls(long nowMillis, List<JsonObject> responses) {
         scheduledPollTimesMillis.headSet(nowMillis, true).clear();
         for (JsonObject response : responses.stream().sorted(SCHEDULING_ORDER).toList()) {
             long due = nowMillis + response.getLong(POLL_AFTER_FIELD);

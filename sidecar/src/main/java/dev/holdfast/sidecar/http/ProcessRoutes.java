@@ -42,7 +42,7 @@ final class ProcessRoutes {
 
     private void handleEvents(Call call) {
         String process = parseProcessId(call);
-        if (call.tryRegisterAsWaiting()) {
+        if (call.tryReserveWaitingCallCapacity()) {
             ProcessStream stream = new ProcessStream(call);
             streamsByProcessId.put(process, stream);
             call.onCompletion(() -> streamsByProcessId.remove(process, stream));
@@ -72,7 +72,7 @@ final class ProcessRoutes {
         }
         List<JsonObject> served = responses.stream().filter(Objects::nonNull).toList();
         if (stream != null && !served.isEmpty()) {
-            stream.pollSchedule().align(nowMillis(), served);
+            stream.pollSchedule().alignWithScheduledPolls(nowMillis(), served);
         }
         call.respond(200, new JsonObject().put("polls", new JsonArray(responses)));
     }

@@ -68,7 +68,7 @@ final class ProcessStream implements EventStream.Source {
             Runnable stopListening = lock.eventDispatcher().listenUntilStopped(call, () -> {});
             workersByLock.put(name, new AttachedWorker(worker, disconnect.andThen(_ -> stopListening.run())));
         }
-        lock.workers().closeDedicatedStream(worker);
+        lock.workers().closeDedicatedWorkerEventStream(worker);
     }
 
     /** Detaches a worker that has reported that its work has ended. */

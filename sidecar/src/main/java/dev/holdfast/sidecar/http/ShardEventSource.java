@@ -70,7 +70,7 @@ final class ShardEventSource implements EventStream.Source {
     }
 
     @Override
-    public boolean mayEmitSeveralEvents() {
+    public boolean mayEmitSeveralEventsPerChange() {
         return true;
     }
 

@@ -47,14 +47,14 @@ final class ShardRoutes {
                 .isPresent();
         lock.pollIntervalTracker().onPoll(lock.shards().elections().getFirst().now());
         if (isFinished || call.workerHeaders().isPresent()) {
-            lock.pollIntervalTracker().markReleasesShardsEarly();
+            lock.pollIntervalTracker().markAppCanReleaseShardsBeforeExpiry();
         }
         boolean acceptsShards =
                 (wantsMore || othersWantMore) && lock.workers().coordinator().acceptsShards();
         // The first poll waits until other pods can see that this pod wants shards. A worker's poll never waits,
         // because the worker might freeze meanwhile.
         if (lock.shards().asked(acceptsShards) && call.workerHeaders().isEmpty()) {
-            call.whenReady(lock.whenJoined(), _ -> respond.run());
+            call.whenReady(lock.whenPodJoinedShardRoster(), _ -> respond.run());
         } else {
             respond.run();
         }
@@ -68,9 +68,9 @@ final class ShardRoutes {
     static void handleEvents(Call call, ShardState lock) {
         RequestParams.parseQuery(call);
         if (call.workerHeaders().isPresent()) {
-            lock.workers().serveDedicatedStream(call, call.workerHeaders().get().id());
-        } else if (call.tryRegisterAsWaiting()) {
-            lock.pollIntervalTracker().markReleasesShardsEarly();
+            lock.workers().serveDedicatedWorkerEventStream(call, call.workerHeaders().get().id());
+        } else if (call.tryReserveWaitingCallCapacity()) {
+            lock.pollIntervalTracker().markAppCanReleaseShardsBeforeExpiry();
             EventStream stream = new EventStream(call, new ShardEventSource(lock));
             lock.eventDispatcher().listen(call, stream::sendIfChanged);
             call.onCompletion(lock.shards().follow());
@@ -86,7 +86,7 @@ final class ShardRoutes {
         Optional<Long> token = body.optionalLong("fencingToken");
         Optional<Duration> standDown =
                 body.optionalDuration("standDown", RequestParams.MIN_DURATION, LeaderRoutes.MAX_STAND_DOWN_DURATION);
-        lock.pollIntervalTracker().markReleasesShardsEarly();
+        lock.pollIntervalTracker().markAppCanReleaseShardsBeforeExpiry();
         if (shard.isPresent() && token.isPresent()) {
             releaseShard(call, lock, shard.get(), token.get(), standDown);
         } else if (shard.isEmpty() && token.isEmpty()) {
@@ -132,7 +132,7 @@ final class ShardRoutes {
         // Respond only after each election has started its hand-over. Otherwise this response would extend the shard's
         // validity by up to a whole lease, and delay its hand-over.
         CompletableFuture<?>[] begun = lock.shards().elections().stream()
-                .filter(election -> isWholePod || lock.workers().mayHandOver(call, election))
+                .filter(election -> isWholePod || lock.workers().mayCallerStartHandOver(call, election))
                 .map(election -> election.handOver(Optional.of(Duration.ZERO)))
                 .toArray(CompletableFuture[]::new);
         call.whenReady(

@@ -33,7 +33,7 @@ final class ShardState {
      * The poll interval of a worker after this pod has resigned. It is short, because only a poll makes the pod
      * eligible for shards again, and no event tells the worker when the pod may rejoin.
      */
-    private static final Duration REJOIN_POLL_INTERVAL = Duration.ofMillis(500);
+    private static final Duration POLL_INTERVAL_AFTER_RESIGNING = Duration.ofMillis(500);
 
     private final Shards shards;
     private final ShardEventDispatcher eventDispatcher;
@@ -45,7 +45,7 @@ final class ShardState {
      * For each shard, the fencing token of the last term whose work the application has finished. That term is being
      * released, so responses omit it.
      */
-    private final long[] finishedTokensByShard = new long[Shards.MOST];
+    private final long[] lastFinishedFencingTokenByShard = new long[Shards.MOST];
 
     private volatile CompletableFuture<Boolean> rosterJoinFuture = new CompletableFuture<>();
 
@@ -54,7 +54,7 @@ final class ShardState {
         this.shards = shards;
         this.eventDispatcher = new ShardEventDispatcher(shards);
         this.workers = workers;
-        shards.observe(this::completeIfJoined);
+        shards.observe(this::completeRosterJoinIfJoined);
     }
 
     LockWorkers workers() {
@@ -78,14 +78,14 @@ final class ShardState {
      * first poll waits for it, because the application reports Ready after that response. A rollout then stops an old
      * pod, which must already be able to hand its shards to this one.
      */
-    CompletableFuture<Boolean> whenJoined() {
+    CompletableFuture<Boolean> whenPodJoinedShardRoster() {
         rosterJoinFuture = new CompletableFuture<Boolean>()
                 .completeOnTimeout(false, ROSTER_JOIN_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
-        completeIfJoined();
+        completeRosterJoinIfJoined();
         return rosterJoinFuture;
     }
 
-    private void completeIfJoined() {
+    private void completeRosterJoinIfJoined() {
         Participation participation = shards.participation();
         if (participation instanceof Participation.Enlisted || participation instanceof Participation.OtherCount) {
             rosterJoinFuture.complete(true);
@@ -116,11 +116,11 @@ final class ShardState {
         WorkerCoordinator.PollResponse polled = workers.coordinator()
                 .poll(new WorkerCoordinator.PollRequest(worker.id(), worker.fencingTokens(), wantsMore, false));
         boolean waitsToRejoin =
-                wantsMore && workers.hasResigned() && REJOIN_POLL_INTERVAL.compareTo(polled.pollAfter()) < 0;
+                wantsMore && workers.hasPodResignedFromShardsLock() && POLL_INTERVAL_AFTER_RESIGNING.compareTo(polled.pollAfter()) < 0;
         return LockState.addTimingFields(
                 render(election -> LockWorkers.leadershipForWorker(election, polled.validityByTerm()), true, tryFinish),
                 shards.elections().getFirst(),
-                waitsToRejoin ? REJOIN_POLL_INTERVAL : polled.pollAfter());
+                waitsToRejoin ? POLL_INTERVAL_AFTER_RESIGNING : polled.pollAfter());
     }
 
     JsonObject renderAfterResignation(Call call) {
@@ -152,11 +152,11 @@ final class ShardState {
             Leadership leadership = leadershipOf.apply(election);
             isStopping |= leadership instanceof Leadership.Stopping;
             if (!(leadership instanceof Leadership.Leading leading)
-                    || leading.fencingToken() == finishedTokensByShard[shard]) {
+                    || leading.fencingToken() == lastFinishedFencingTokenByShard[shard]) {
                 continue;
             }
             if (leading.handingOver() && tryFinish.test(election, leading.fencingToken())) {
-                finishedTokensByShard[shard] = leading.fencingToken();
+                lastFinishedFencingTokenByShard[shard] = leading.fencingToken();
                 election.resign(leading.fencingToken(), Optional.of(Duration.ZERO));
                 continue;
             }

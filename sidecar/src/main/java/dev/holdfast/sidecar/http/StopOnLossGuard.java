@@ -41,7 +41,7 @@ public final class StopOnLossGuard {
      * How long this pod stops campaigning after it has given up a lease that is shorter than its containers need to
      * stop. Meanwhile, a pod whose containers stop faster can acquire the lock.
      */
-    private static final Duration CAMPAIGN_DELAY_AFTER_SHORT_LEASE = Duration.ofSeconds(10);
+    private static final Duration STAND_DOWN_AFTER_TOO_SHORT_LEASE = Duration.ofSeconds(10);
 
     private final List<Election> elections;
     private final Duration containerStopTimeout;
@@ -101,7 +101,7 @@ public final class StopOnLossGuard {
      * Guarantees containers that are about to start that the locks stay held, and returns whether that succeeded. It
      * asks for twice {@code containerStopTimeout}, because some time passes before their first liveness probe.
      */
-    synchronized boolean tryGrantStartupValidity() {
+    synchronized boolean tryGrantValidityForContainerStart() {
         return tryGrantValidity(containerStopTimeout.multipliedBy(2)).isEmpty();
     }
 
@@ -121,7 +121,7 @@ public final class StopOnLossGuard {
      * they have started. The lease duration may have been shortened after the admission webhook checked it. This pod
      * would then hold the lock, but could never start its containers.
      */
-    synchronized void handOverShortLeases() {
+    synchronized void handOverLeasesShorterThanStopTimeout() {
         for (Election election : elections) {
             if (!hasProbeSucceeded
                     && election.leadership() instanceof Leadership.Leading leading
@@ -130,7 +130,7 @@ public final class StopOnLossGuard {
                         .addKeyValue("lock", election.lock())
                         .addKeyValue("neededLeaseDuration", containerStopTimeout.multipliedBy(2))
                         .log("the lease is too short for holdfast.dev/on-lost: Stop; the containers do not start");
-                var _ = election.handOver(Optional.of(CAMPAIGN_DELAY_AFTER_SHORT_LEASE));
+                var _ = election.handOver(Optional.of(STAND_DOWN_AFTER_TOO_SHORT_LEASE));
             }
         }
     }

@@ -41,7 +41,7 @@ class PollScheduleTest {
             long now = request.getKey();
             List<JsonObject> responses =
                     request.getValue().stream().map(PollScheduleTest::response).toList();
-            schedule.align(now, responses);
+            schedule.alignWithScheduledPolls(now, responses);
             for (JsonObject response : responses) {
                 boolean leads = response.containsKey("fencingToken");
                 long after = response.getLong("pollAfterMs");

@@ -153,7 +153,7 @@ class StopOnLossGuardTest {
         await().until(() -> election.leadership() instanceof Leadership.Leading);
 
         assertThat(status("/startupz")).isEqualTo(503);
-        guard.handOverShortLeases();
+        guard.handOverLeasesShorterThanStopTimeout();
 
         assertThat(promised.get()).isZero();
     }
