@@ -44,7 +44,7 @@ record ApplicationState(boolean hasStoppedForGood, boolean isDown, boolean isInC
         boolean isDown = !containers.isEmpty() && containers.stream().allMatch(ApplicationState::isDown);
         boolean isInCrashLoopBackOff =
                 isDown && containers.stream().anyMatch(state -> "CrashLoopBackOff".equals(waitingReason(state)));
-        return new ApplicationState(hasTerminated || isWithinGracePeriod(pod, date), isDown, isInCrashLoopBackOff);
+        return new ApplicationState(hasTerminated || isWithinTerminationGracePeriod(pod, date), isDown, isInCrashLoopBackOff);
     }
 
     static boolean isDown(JsonObject state) {
@@ -57,7 +57,7 @@ record ApplicationState(boolean hasStoppedForGood, boolean isDown, boolean isInC
         return state.getJsonObject("waiting", new JsonObject()).getString("reason", "ContainerCreating");
     }
 
-    private static boolean isWithinGracePeriod(JsonObject pod, Optional<String> date) {
+    private static boolean isWithinTerminationGracePeriod(JsonObject pod, Optional<String> date) {
         Optional<Instant> deletion = JsonFields.timestamp(JsonFields.objectAt(pod, "metadata"), "deletionTimestamp");
         return deletion.flatMap(end ->
                         JsonFields.parseDateHeader(date).map(now -> end.isAfter(now.plus(TIMESTAMP_ROUNDING_MARGIN))))

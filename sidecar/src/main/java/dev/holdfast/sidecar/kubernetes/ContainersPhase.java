@@ -15,7 +15,7 @@ public enum ContainersPhase {
      * restart.
      */
     JUST_STARTED,
-    /** All containers have been running for at least {@link #MIN_UPTIME}. */
+    /** All containers have been running for at least {@link #MIN_UPTIME_TO_COUNT_AS_STABLE}. */
     STEADY,
     /** No container is running, and one cannot start or has crashed repeatedly. */
     FAILING,
@@ -23,7 +23,7 @@ public enum ContainersPhase {
     FINISHED;
 
     /** How long a container must have been running to count as stable. */
-    public static final Duration MIN_UPTIME = Duration.ofSeconds(10);
+    public static final Duration MIN_UPTIME_TO_COUNT_AS_STABLE = Duration.ofSeconds(10);
 
     /**
      * How long a container must run before the kubelet resets its restart backoff. A restarted container that exits
@@ -53,7 +53,7 @@ public enum ContainersPhase {
         }
         boolean isNew = running.stream()
                 .anyMatch(status -> isShorterThan(
-                        MIN_UPTIME,
+                        MIN_UPTIME_TO_COUNT_AS_STABLE,
                         JsonFields.timestamp(JsonFields.objectAt(status, "state", "running"), "startedAt"),
                         now));
         return isNew ? JUST_STARTED : STEADY;

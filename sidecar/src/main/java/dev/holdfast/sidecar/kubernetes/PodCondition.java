@@ -57,14 +57,14 @@ record PodCondition(
             // This pod still leads, but must hand over. Report "not held" now, so that it leaves the lock's Service
             // endpoints immediately. The election releases the lock only when the validity that the application was
             // given has expired.
-            case Leadership.Leading _ -> mayNotLeadReport(election).handingOver();
+            case Leadership.Leading _ -> ineligibleCandidateReport(election).handingOver();
             // Report a suspended lock before any other cause, because the operator must be able to see when this pod
             // has noticed the end of the suspension.
             case Leadership.Following _, Leadership.NoQuorum _, Leadership.Starting _
             when election.isSuspended() -> CandidateReport.suspended();
             case Leadership.Following(var holder)
             when election.mayLead() -> CandidateReport.campaigning(holder.map(Holder::pod));
-            case Leadership.Following(var holder) -> mayNotLeadReport(election).watching(holder.map(Holder::pod));
+            case Leadership.Following(var holder) -> ineligibleCandidateReport(election).watching(holder.map(Holder::pod));
             case Leadership.NoQuorum _ -> noQuorumReport(election);
             case Leadership.Starting _ -> CandidateReport.starting();
             case Leadership.Stopping _ -> CandidateReport.stopping();
@@ -142,7 +142,7 @@ record PodCondition(
         return of(lock, CandidateReport.stopping(), Set.of());
     }
 
-    private static CandidateReport mayNotLeadReport(Election election) {
+    private static CandidateReport ineligibleCandidateReport(Election election) {
         return election.unmet().contains(Election.Condition.IN_ORDER)
                 ? CandidateReport.lacksEarlierLock()
                 : CandidateReport.unhealthy();

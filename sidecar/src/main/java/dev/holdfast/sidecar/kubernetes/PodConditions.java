@@ -53,13 +53,13 @@ public final class PodConditions implements OwnPod {
      * as long. After a hand-over, all standbys have a new message at once, and their patches would slow down the new
      * holder's patch.
      */
-    static final Duration MESSAGE_DEBOUNCE_DELAY = Duration.ofSeconds(1);
+    static final Duration MESSAGE_ONLY_PATCH_DEBOUNCE_DELAY = Duration.ofSeconds(1);
 
     /**
      * How long the patch for a change of this pod's shards is delayed, to batch it with further changes. Shards move in
      * bursts, and the delay is harmless because no Service's endpoints depend on them.
      */
-    static final Duration SHARDS_DEBOUNCE_DELAY = Duration.ofMillis(500);
+    static final Duration SHARD_CHANGE_PATCH_DEBOUNCE_DELAY = Duration.ofMillis(500);
 
     /**
      * The interval at which all conditions are sent again while this pod holds a lock or key. That repairs changes by
@@ -72,7 +72,7 @@ public final class PodConditions implements OwnPod {
      * briefly too, so two consecutive periodic reads of the pod must show it. With a container in
      * {@code CrashLoopBackOff}, the application counts as down immediately.
      */
-    private static final Duration MIN_APPLICATION_DOWN_TIME = RESYNC_INTERVAL.minusSeconds(5);
+    private static final Duration MIN_STOPPED_TIME_TO_COUNT_APP_AS_DOWN = RESYNC_INTERVAL.minusSeconds(5);
 
     /**
      * How soon the pod is read again after the application has gone down. The kubelet's first restart backoff has
@@ -90,7 +90,7 @@ public final class PodConditions implements OwnPod {
      * The application state that is assumed during an API server outage. It says that the application is running,
      * because otherwise all pods might count as down, and none would lead.
      */
-    private static final ApplicationState ASSUMED_RUNNING = new ApplicationState(false, false, false);
+    private static final ApplicationState APP_STATE_ASSUMED_DURING_API_SERVER_OUTAGE = new ApplicationState(false, false, false);
 
     private static final Logger log = LoggerFactory.getLogger("kubernetes");
 
@@ -129,7 +129,7 @@ public final class PodConditions implements OwnPod {
     /**
      * The value for {@code holdfast.dev/may-start} that the API server has not applied yet; null if none is pending.
      */
-    private @Nullable String pendingMayStartAnnotation;
+    private @Nullable String unappliedStartAllowedAnnotationValue;
 
     // The following times are in nanoseconds since this object was created.
 
@@ -187,7 +187,7 @@ public final class PodConditions implements OwnPod {
     }
 
     private Set<Flag> flagsOf(Election election, Set<Flag> priorityFlags) {
-        Set<Flag> flags = flagsOfSidecar();
+        Set<Flag> flags = conditionFlagsCommonToAllLocks();
         if (election.isSupervised()) {
             flags.add(Flag.SUPERVISED);
         }
@@ -199,14 +199,14 @@ public final class PodConditions implements OwnPod {
     }
 
     private Set<Flag> flagsOf(Shards shards) {
-        Set<Flag> flags = flagsOfSidecar();
+        Set<Flag> flags = conditionFlagsCommonToAllLocks();
         if (shards.hasHandOverTimeout()) {
             flags.add(Flag.HAND_OVER_TIMEOUT);
         }
         return flags;
     }
 
-    private Set<Flag> flagsOfSidecar() {
+    private Set<Flag> conditionFlagsCommonToAllLocks() {
         return isCpuStarved ? EnumSet.of(Flag.SHORT_OF_CPU) : EnumSet.noneOf(Flag.class);
     }
 
@@ -270,8 +270,8 @@ public final class PodConditions implements OwnPod {
     @Override
     public synchronized void setStartAllowed(boolean isAllowed) {
         String value = isAllowed ? "true" : "";
-        if (!value.equals(pendingMayStartAnnotation)) {
-            pendingMayStartAnnotation = value;
+        if (!value.equals(unappliedStartAllowedAnnotationValue)) {
+            unappliedStartAllowedAnnotationValue = value;
             mustPatchEvenIfUnchanged = true;
             sendOrSchedulePatch();
         }
@@ -394,9 +394,9 @@ public final class PodConditions implements OwnPod {
         if (changes.isEmpty()) {
             debouncedPatchAtNanos = NEVER;
         } else if (changes.stream().anyMatch(condition -> condition.shards() != null)) {
-            debouncedPatchAtNanos = Math.min(debouncedPatchAtNanos, now + SHARDS_DEBOUNCE_DELAY.toNanos());
+            debouncedPatchAtNanos = Math.min(debouncedPatchAtNanos, now + SHARD_CHANGE_PATCH_DEBOUNCE_DELAY.toNanos());
         } else if (debouncedPatchAtNanos == NEVER) {
-            debouncedPatchAtNanos = now + jitteredNanos(MESSAGE_DEBOUNCE_DELAY.multipliedBy(2));
+            debouncedPatchAtNanos = now + jitteredNanos(MESSAGE_ONLY_PATCH_DEBOUNCE_DELAY.multipliedBy(2));
         }
         return Math.max(debouncedPatchAtNanos, retryAtNanos);
     }
@@ -429,8 +429,8 @@ public final class PodConditions implements OwnPod {
             json.add(condition.toJson(lastTransitionTimesByLock.getOrDefault(condition.lock(), Instant.EPOCH)));
             annotations.put(condition.annotationName(), condition.annotationValue());
         }
-        if (pendingMayStartAnnotation != null) {
-            annotations.put(PodContract.MAY_START_ANNOTATION, pendingMayStartAnnotation);
+        if (unappliedStartAllowedAnnotationValue != null) {
+            annotations.put(PodContract.MAY_START_ANNOTATION, unappliedStartAllowedAnnotationValue);
         }
         mustPatchEvenIfUnchanged = false;
         debouncedPatchAtNanos = NEVER;
@@ -448,8 +448,8 @@ public final class PodConditions implements OwnPod {
         switch (result) {
             case PatchResult.Patched(var applicationState, var pod) -> {
                 if (Objects.equals(
-                        pendingMayStartAnnotation, request.annotations.getString(PodContract.MAY_START_ANNOTATION))) {
-                    pendingMayStartAnnotation = null;
+                        unappliedStartAllowedAnnotationValue, request.annotations.getString(PodContract.MAY_START_ANNOTATION))) {
+                    unappliedStartAllowedAnnotationValue = null;
                 }
                 readers.onResponse(pod);
                 request.conditions.forEach(condition -> appliedConditionsByLock.put(condition.lock(), condition));
@@ -487,7 +487,7 @@ public final class PodConditions implements OwnPod {
                 }
                 if (elapsedNanos() - applicationCheckedAtNanos
                         >= RESYNC_INTERVAL.multipliedBy(2).toNanos()) { // One failed request is no outage.
-                    updateApplicationState(ASSUMED_RUNNING);
+                    updateApplicationState(APP_STATE_ASSUMED_DURING_API_SERVER_OUTAGE);
                 }
             }
             case PatchResult.Abandoned _ -> {
@@ -519,7 +519,7 @@ public final class PodConditions implements OwnPod {
         // for CrashLoopBackOff would flap, because after each crash a container briefly shows as terminated instead.
         boolean isDownNow = applicationState.isInCrashLoopBackOff()
                 || (isApplicationDown && applicationState.isDown())
-                || now - applicationDownSinceNanos >= MIN_APPLICATION_DOWN_TIME.toNanos();
+                || now - applicationDownSinceNanos >= MIN_STOPPED_TIME_TO_COUNT_APP_AS_DOWN.toNanos();
         if (isDownNow != isApplicationDown) {
             log.atInfo().addKeyValue("runs", !isDownNow).log("the application's containers have changed");
         }

@@ -58,7 +58,7 @@ final class PodPriorityWatch implements PodWatch {
     private boolean isPodTerminating;
 
     /**
-     * True from a container failure until the application has run for {@link ContainersPhase#MIN_UPTIME}. During that time, a
+     * True from a container failure until the application has run for {@link ContainersPhase#MIN_UPTIME_TO_COUNT_AS_STABLE}. During that time, a
      * single request does not prove that it works.
      */
     private boolean hasRecentlyFailed;
@@ -102,7 +102,7 @@ final class PodPriorityWatch implements PodWatch {
         if (firstRequestAt == null) {
             firstRequestAt = now;
         }
-        hasRecentlyFailed &= now.leastSince(firstRequestAt) < ContainersPhase.MIN_UPTIME.toNanos();
+        hasRecentlyFailed &= now.leastSince(firstRequestAt) < ContainersPhase.MIN_UPTIME_TO_COUNT_AS_STABLE.toNanos();
         if (containerState == ContainersPhase.FAILING) {
             containerState = ContainersPhase.JUST_STARTED;
             podReadDelay = INITIAL_POD_READ_DELAY;
@@ -202,7 +202,7 @@ final class PodPriorityWatch implements PodWatch {
         boolean isGracePeriodOver = containerState != ContainersPhase.JUST_STARTED
                 && CHECK_INTERVAL_WHILE_HOLDING
                                 .multipliedBy(checkCountSinceLockAcquired)
-                                .compareTo(ContainersPhase.MIN_UPTIME)
+                                .compareTo(ContainersPhase.MIN_UPTIME_TO_COUNT_AS_STABLE)
                         >= 0;
         if (heldLockCount > 0
                 && (priority == Standing.FAILING || (priority == Standing.STARTING && isGracePeriodOver))) {

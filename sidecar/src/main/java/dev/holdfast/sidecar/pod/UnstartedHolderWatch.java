@@ -235,7 +235,7 @@ final class UnstartedHolderWatch implements PodWatch {
                 view.sidecarRestartCount() == 0 || now.leastSince(startedAt) > MIN_UPTIME_BETWEEN_RESTARTS.toNanos();
         if (!isFailingLivenessProbe
                 && restartsAtOnce
-                && now.leastSince(containersFailingSince) >= ContainersPhase.MIN_UPTIME.toNanos()) {
+                && now.leastSince(containersFailingSince) >= ContainersPhase.MIN_UPTIME_TO_COUNT_AS_STABLE.toNanos()) {
             locks.isHigherPriorityPodWaiting().thenAccept(isWaiting -> {
                 if (isWaiting) {
                     environment.after(0, () -> requestRestart(view));
