@@ -106,7 +106,7 @@ final class DaprRoutes {
 
     private void onAcquired(Call call, KeyAndOwner wanted, KeyLease lease) {
         warnOfSeveralHolders(lease);
-        boolean isHeld = lease.grantValidityUntilDeadline();
+        boolean isHeld = lease.grantValidityUntilRenewalDeadline();
         if (isHeld) {
             indexLeaseByOwner(wanted.owner(), lease);
         } else {

@@ -229,7 +229,7 @@ final class MutexRoutes {
         CompletableFuture<Outcome> outcome = handleOutcome(
                 call,
                 acquirer.start(id.map(known -> new Caller(Caller.Kind.REQUEST, known.toHex()))
-                        .orElse(Caller.LEASE_ID_ONLY)),
+                        .orElse(Caller.IDENTIFIED_BY_LEASE_ID_ONLY)),
                 lease -> respondWithLease(call, 201, lease, mutex, requestedAt),
                 refused -> call.reject(toProblem(refused, mutex)));
         id.ifPresent(known -> idempotencyCache.remember(known, acquireOptions, outcome, mutex::now));

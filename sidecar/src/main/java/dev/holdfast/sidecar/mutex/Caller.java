@@ -11,7 +11,7 @@ import java.util.HexFormat;
 public record Caller(Kind kind, String identityHash) {
 
     /** A caller that refers to its key only by the lease id. */
-    public static final Caller LEASE_ID_ONLY = new Caller(Kind.PLAIN, "");
+    public static final Caller IDENTIFIED_BY_LEASE_ID_ONLY = new Caller(Kind.PLAIN, "");
 
     /** A caller that holds its key for as long as its event stream is open. */
     public static final Caller STREAM = new Caller(Kind.STREAM, "");

@@ -41,7 +41,7 @@ final class GroupAcquisition {
 
     // These fields are accessed only by tasks that submit() runs, one at a time.
     private @Nullable Contender currentContender;
-    private boolean isWatchingRemainingKeys;
+    private boolean isWatchingHoldersOfRemainingKeys;
     private boolean isFinished;
 
     /** Registers the lease of one key, after all keys of the group have been acquired. */
@@ -127,8 +127,8 @@ final class GroupAcquisition {
      * key.
      */
     private void watchHoldersOfKeysAfter(KeyAcquisition refused) {
-        if (!isWatchingRemainingKeys) {
-            isWatchingRemainingKeys = true;
+        if (!isWatchingHoldersOfRemainingKeys) {
+            isWatchingHoldersOfRemainingKeys = true;
             keyAcquisitions.stream()
                     .skip(refused.index + 1L)
                     .forEach(keyAcquisition -> redlock.watch(keyAcquisition.lock));

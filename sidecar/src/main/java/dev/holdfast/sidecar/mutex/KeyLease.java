@@ -47,7 +47,7 @@ public final class KeyLease implements Grant {
      * How long a release waits for the observers to finish. The wait lets them notify the application that it has lost
      * the key before the next holder can acquire it.
      */
-    private static final Duration OBSERVER_TIMEOUT = Duration.ofSeconds(2);
+    private static final Duration MAX_WAIT_FOR_OBSERVERS_BEFORE_RELEASE = Duration.ofSeconds(2);
 
     /** A caller that has not disconnected within this time after a response is assumed to have read it. */
     private static final Duration RESPONSE_READ_TIMEOUT = Duration.ofSeconds(5);
@@ -80,7 +80,7 @@ public final class KeyLease implements Grant {
      * Fires {@link #RESPONSE_READ_TIMEOUT} after the last response, and then assumes that the caller has read it and
      * knows that it holds the key.
      */
-    private Environment.@Nullable Timer acknowledgementTimer;
+    private Environment.@Nullable Timer implicitAcknowledgementTimer;
 
     private Tick lastUsedAt;
     private boolean isAtRiskOfExpiry;
@@ -92,9 +92,9 @@ public final class KeyLease implements Grant {
 
     /**
      * Whether the key was guaranteed to the application until its renewal deadline, even beyond the current lease in
-     * Redis; see {@link #grantValidityUntilDeadline}.
+     * Redis; see {@link #grantValidityUntilRenewalDeadline}.
      */
-    private boolean isValidityGrantedUntilDeadline;
+    private boolean isValidityGrantedUntilRenewalDeadline;
 
     private Optional<EndReason> handOverReason;
     private @Nullable EndReason endReason;
@@ -221,9 +221,9 @@ public final class KeyLease implements Grant {
      *
      * @return false if the key is no longer held
      */
-    public synchronized boolean grantValidityUntilDeadline() {
+    public synchronized boolean grantValidityUntilRenewalDeadline() {
         boolean isPromised = grantValidity().isPositive() && lease.promiseAll(timeUntilRenewalDeadline());
-        isValidityGrantedUntilDeadline |= isPromised;
+        isValidityGrantedUntilRenewalDeadline |= isPromised;
         return isPromised;
     }
 
@@ -312,7 +312,7 @@ public final class KeyLease implements Grant {
     public Runnable trackResponseDelivery() {
         possiblyDeliveredResponseCount.incrementAndGet();
         AtomicBoolean isUnread = new AtomicBoolean();
-        scheduleAcknowledgement(isUnread);
+        scheduleImplicitAcknowledgement(isUnread);
         return () -> {
             if (!isUnread.getAndSet(true) && possiblyDeliveredResponseCount.decrementAndGet() == 0) {
                 releaseUnacknowledged();
@@ -320,10 +320,10 @@ public final class KeyLease implements Grant {
         };
     }
 
-    private synchronized void scheduleAcknowledgement(AtomicBoolean isUnread) {
+    private synchronized void scheduleImplicitAcknowledgement(AtomicBoolean isUnread) {
         if (!isAcknowledgedByCaller && endReason == null) {
-            cancel(acknowledgementTimer);
-            acknowledgementTimer = environment.after(RESPONSE_READ_TIMEOUT.toNanos(), () -> {
+            cancel(implicitAcknowledgementTimer);
+            implicitAcknowledgementTimer = environment.after(RESPONSE_READ_TIMEOUT.toNanos(), () -> {
                 if (!isUnread.get()) {
                     markAcknowledgedByCaller();
                 }
@@ -335,7 +335,7 @@ public final class KeyLease implements Grant {
     public synchronized void markAcknowledgedByCaller() {
         if (!isAcknowledgedByCaller) {
             isAcknowledgedByCaller = true;
-            cancel(acknowledgementTimer);
+            cancel(implicitAcknowledgementTimer);
             saveResumeState();
         }
     }
@@ -362,10 +362,10 @@ public final class KeyLease implements Grant {
                 .incrementAndGet(); // The application may have read a response of the previous process.
         Optional<EndReason> reason;
         synchronized (this) {
-            isValidityGrantedUntilDeadline = caller.kind() == Caller.Kind.OWNER;
+            isValidityGrantedUntilRenewalDeadline = caller.kind() == Caller.Kind.OWNER;
             reason = caller.kind() == Caller.Kind.STREAM ? Optional.of(EndReason.RESTARTED) : handOverReason;
         }
-        reason.ifPresentOrElse(this::handOver, this::handOverUnlessCallerReturns);
+        reason.ifPresentOrElse(this::handOver, this::scheduleHandOverIfCallerSendsNoRequest);
     }
 
     /**
@@ -373,12 +373,12 @@ public final class KeyLease implements Grant {
      * within one lease duration. Otherwise a key whose response was lost would be renewed forever. A caller that does
      * use the key must make a request within that time, because no response guarantees the key for longer.
      */
-    private synchronized void handOverUnlessCallerReturns() {
+    private synchronized void scheduleHandOverIfCallerSendsNoRequest() {
         if (!isAcknowledgedByCaller && endReason == null) {
             environment.after(leaseDuration.toNanos(), () -> {
                 if (possiblyDeliveredResponseCount.get()
                         > 1) { // The request was retried, but that response may go unread too.
-                    handOverUnlessCallerReturns();
+                    scheduleHandOverIfCallerSendsNoRequest();
                 } else if (!isAcknowledgedByCaller()) {
                     whenReleasedUnacknowledged.complete(null);
                     handOver(EndReason.RESTARTED);
@@ -415,7 +415,7 @@ public final class KeyLease implements Grant {
     }
 
     CompletableFuture<ReleaseResult> end(EndReason reason) {
-        Duration kept = reason == EndReason.STOPPED ? timeToKeepLockedAfterStop() : Duration.ZERO;
+        Duration kept = reason == EndReason.STOPPED ? timeToKeepLockedAfterSidecarStops() : Duration.ZERO;
         if (kept.toMillis() > 0) {
             return end(reason, true, () -> lease.releaseAndKeep(kept));
         }
@@ -435,8 +435,8 @@ public final class KeyLease implements Grant {
      * keys stay locked for the whole requested time even if the pod is gone. Applications that never unlock rely on
      * that to run a job only once per period.
      */
-    private synchronized Duration timeToKeepLockedAfterStop() {
-        Duration left = isValidityGrantedUntilDeadline ? timeUntilRenewalDeadline() : Duration.ZERO;
+    private synchronized Duration timeToKeepLockedAfterSidecarStops() {
+        Duration left = isValidityGrantedUntilRenewalDeadline ? timeUntilRenewalDeadline() : Duration.ZERO;
         return left.compareTo(MAX_KEEP_LOCKED_AFTER_RELEASE) < 0 ? left : MAX_KEEP_LOCKED_AFTER_RELEASE;
     }
 
@@ -464,7 +464,7 @@ public final class KeyLease implements Grant {
             }
             endReason = actualReason;
             cancel(renewalDeadlineTimer);
-            cancel(acknowledgementTimer);
+            cancel(implicitAcknowledgementTimer);
         }
         keyLeaseRegistry.onKeyEnded(this, actualReason);
         whenEnded.complete(null);
@@ -547,7 +547,7 @@ public final class KeyLease implements Grant {
             return CompletableFuture.completedFuture(null);
         }
         return CompletableFuture.allOf(observers.stream().map(Supplier::get).toArray(CompletableFuture[]::new))
-                .orTimeout(OBSERVER_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)
+                .orTimeout(MAX_WAIT_FOR_OBSERVERS_BEFORE_RELEASE.toMillis(), TimeUnit.MILLISECONDS)
                 .handle((_, _) -> null);
     }
 

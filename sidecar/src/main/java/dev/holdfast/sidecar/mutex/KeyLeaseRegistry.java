@@ -35,7 +35,7 @@ public final class KeyLeaseRegistry implements AutoCloseable {
      * How long after its acquisition or renewal a key is kept although no application container seems to be running.
      * The API server's status can lag this far behind the start of a container.
      */
-    private static final Duration ABANDON_GRACE_PERIOD = Duration.ofSeconds(10);
+    private static final Duration MIN_UNRENEWED_TIME_TO_COUNT_AS_ABANDONED = Duration.ofSeconds(10);
 
     private static final int LEASE_ID_BYTES = 16;
     private static final Pattern LEASE_ID_PATTERN = Pattern.compile("[A-Za-z0-9_-]{22}");
@@ -55,7 +55,7 @@ public final class KeyLeaseRegistry implements AutoCloseable {
      * The lease ids of keys that were tied to an event stream of the previous sidecar process. The restart closed those
      * streams, so the keys stay held only until their granted validity ends.
      */
-    private final Set<String> orphanedStreamLeaseIds = ConcurrentHashMap.newKeySet();
+    private final Set<String> leaseIdsOfStreamsClosedByRestart = ConcurrentHashMap.newKeySet();
 
     /** One callback per pending acquisition, which rejects it when this process stops. */
     private final Set<Runnable> rejectWaiterCallbacks = ConcurrentHashMap.newKeySet();
@@ -92,7 +92,7 @@ public final class KeyLeaseRegistry implements AutoCloseable {
     /** The lease with this id; empty if it has ended or never existed. */
     public Optional<Grant> find(String id) {
         return Optional.<Grant>ofNullable(heldLeasesById.get(id))
-                .filter(_ -> !orphanedStreamLeaseIds.contains(id))
+                .filter(_ -> !leaseIdsOfStreamsClosedByRestart.contains(id))
                 .or(() -> Optional.ofNullable(groupsById.get(id)));
     }
 
@@ -115,7 +115,7 @@ public final class KeyLeaseRegistry implements AutoCloseable {
 
     /** Why the lease with this id ended; empty if this process does not remember it. */
     public Optional<EndReason> endReason(String id) {
-        if (orphanedStreamLeaseIds.contains(id)) {
+        if (leaseIdsOfStreamsClosedByRestart.contains(id)) {
             return Optional.of(EndReason.RESTARTED);
         }
         synchronized (recentEndReasonByLeaseId) {
@@ -134,7 +134,7 @@ public final class KeyLeaseRegistry implements AutoCloseable {
      */
     public void releaseAbandonedAutoRenewKeys() {
         heldLeasesById.values().stream()
-                .filter(lease -> lease.autoRenew() && lease.isUnrenewedFor(ABANDON_GRACE_PERIOD))
+                .filter(lease -> lease.autoRenew() && lease.isUnrenewedFor(MIN_UNRENEWED_TIME_TO_COUNT_AS_ABANDONED))
                 .forEach(lease -> lease.handOver(EndReason.ABANDONED));
     }
 
@@ -239,7 +239,7 @@ public final class KeyLeaseRegistry implements AutoCloseable {
     /** Adds a key that an earlier process acquired. */
     void addResumed(KeyLease lease) {
         if (lease.caller().kind() == Caller.Kind.STREAM) {
-            orphanedStreamLeaseIds.add(lease.id());
+            leaseIdsOfStreamsClosedByRestart.add(lease.id());
         }
         heldLeasesById.put(lease.id(), lease);
         log.atDebug()
@@ -291,7 +291,7 @@ public final class KeyLeaseRegistry implements AutoCloseable {
         if (heldLeasesById.remove(lease.id()) != null) {
             releasePermit();
         }
-        orphanedStreamLeaseIds.remove(lease.id());
+        leaseIdsOfStreamsClosedByRestart.remove(lease.id());
         if (stopping && heldLeasesById.isEmpty()) {
             whenAllLeasesEnded.complete(null);
         }

@@ -110,7 +110,7 @@ class SeveralHoldersTest {
         var waiting = mutex.acquire(
                 new Key("crane"),
                 new AcquireOptions(ApiFixture.LEASE, Duration.ofSeconds(20), true),
-                Caller.LEASE_ID_ONLY);
+                Caller.IDENTIFIED_BY_LEASE_ID_ONLY);
 
         mutex.applySettings(two.withHolders(1));
         pods.delete(pods.portOfB, "/v1/leases/" + above.getString("leaseId"));

@@ -122,7 +122,7 @@ class SidecarMetricsTest {
 
     private static KeyLease acquired(Mutex mutex, String key, boolean autoRenew) throws Exception {
         AcquireOptions acquireOptions = new AcquireOptions(Duration.ofSeconds(1), Duration.ofSeconds(5), autoRenew);
-        return (KeyLease) ((Outcome.Acquired) mutex.acquire(new Key(key), acquireOptions, Caller.LEASE_ID_ONLY)
+        return (KeyLease) ((Outcome.Acquired) mutex.acquire(new Key(key), acquireOptions, Caller.IDENTIFIED_BY_LEASE_ID_ONLY)
                         .get(10, TimeUnit.SECONDS))
                 .lease();
     }

@@ -43,7 +43,7 @@ class KeyLeaseRegistryTest {
                 List<CompletableFuture<Outcome>> asked = new ArrayList<>();
                 for (int key = 0; key < 200; key++) {
                     // Two requests share each key, so half of them wait.
-                    asked.add(mutex.acquire(new Key(pod + key / 2), TERMS, Caller.LEASE_ID_ONLY));
+                    asked.add(mutex.acquire(new Key(pod + key / 2), TERMS, Caller.IDENTIFIED_BY_LEASE_ID_ONLY));
                 }
                 LockSupport.parkNanos(i * 300_000L);
                 keyLeaseRegistry.close();
@@ -66,7 +66,7 @@ class KeyLeaseRegistryTest {
                 Redlock second = cluster.client("second")) {
             KeyLeaseRegistry keyLeaseRegistry = new KeyLeaseRegistry(new LateTimers(), Clock.systemUTC(), (_, _) -> {});
             Outcome held = new Mutex(first, lock, keyLeaseRegistry, LeaseTiming.LONGEST)
-                    .acquire(key, renewedByApplication, Caller.LEASE_ID_ONLY)
+                    .acquire(key, renewedByApplication, Caller.IDENTIFIED_BY_LEASE_ID_ONLY)
                     .get(10, TimeUnit.SECONDS);
             KeyLease lease = (KeyLease) ((Outcome.Acquired) held).lease();
             while (lease.validFor().isPositive()) {
@@ -81,7 +81,7 @@ class KeyLeaseRegistryTest {
                             lock,
                             new KeyLeaseRegistry(new SystemEnvironment(), Clock.systemUTC(), (_, _) -> {}),
                             LeaseTiming.LONGEST)
-                    .acquire(key, renewedByApplication, Caller.LEASE_ID_ONLY)
+                    .acquire(key, renewedByApplication, Caller.IDENTIFIED_BY_LEASE_ID_ONLY)
                     .get(10, TimeUnit.SECONDS);
             assertThat(Duration.ofNanos(System.nanoTime() - stopped)).isGreaterThanOrEqualTo(lock.lockDelay());
         }
@@ -98,7 +98,7 @@ class KeyLeaseRegistryTest {
             KeyLeaseRegistry keyLeaseRegistry =
                     new KeyLeaseRegistry(new SystemEnvironment(), Clock.systemUTC(), (_, _) -> {});
             Outcome held = new Mutex(first, lock, keyLeaseRegistry, LeaseTiming.LONGEST)
-                    .acquire(key, TERMS, Caller.LEASE_ID_ONLY)
+                    .acquire(key, TERMS, Caller.IDENTIFIED_BY_LEASE_ID_ONLY)
                     .get(10, TimeUnit.SECONDS);
             assertThat(((Outcome.Acquired) held).lease().grantValidity()).isGreaterThan(lock.lockDelay());
             long ended = System.nanoTime();
@@ -111,7 +111,7 @@ class KeyLeaseRegistryTest {
                             lock,
                             new KeyLeaseRegistry(new SystemEnvironment(), Clock.systemUTC(), (_, _) -> {}),
                             LeaseTiming.LONGEST)
-                    .acquire(key, TERMS, Caller.LEASE_ID_ONLY)
+                    .acquire(key, TERMS, Caller.IDENTIFIED_BY_LEASE_ID_ONLY)
                     .get(10, TimeUnit.SECONDS);
             assertThat(next).isInstanceOf(Outcome.Acquired.class);
             assertThat(Duration.ofNanos(System.nanoTime() - ended)).isGreaterThanOrEqualTo(lock.lockDelay());
@@ -131,7 +131,7 @@ class KeyLeaseRegistryTest {
                             lock,
                             new KeyLeaseRegistry(new SystemEnvironment(), Clock.systemUTC(), (_, _) -> {}),
                             LeaseTiming.LONGEST)
-                    .acquire(key, new AcquireOptions(Duration.ofSeconds(3), Duration.ZERO, false), Caller.LEASE_ID_ONLY)
+                    .acquire(key, new AcquireOptions(Duration.ofSeconds(3), Duration.ZERO, false), Caller.IDENTIFIED_BY_LEASE_ID_ONLY)
                     .get(10, TimeUnit.SECONDS);
             KeyLease lease = (KeyLease) ((Outcome.Acquired) held).lease();
             long asked = System.nanoTime();
@@ -143,7 +143,7 @@ class KeyLeaseRegistryTest {
                             lock,
                             new KeyLeaseRegistry(new SystemEnvironment(), Clock.systemUTC(), (_, _) -> {}),
                             LeaseTiming.LONGEST)
-                    .acquire(key, new AcquireOptions(LEASE, Duration.ofSeconds(10), true), Caller.LEASE_ID_ONLY)
+                    .acquire(key, new AcquireOptions(LEASE, Duration.ofSeconds(10), true), Caller.IDENTIFIED_BY_LEASE_ID_ONLY)
                     .get(20, TimeUnit.SECONDS);
 
             assertThat(Duration.ofNanos(System.nanoTime() - asked)).isGreaterThanOrEqualTo(promised);

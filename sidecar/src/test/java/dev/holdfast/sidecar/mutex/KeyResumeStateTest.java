@@ -54,7 +54,7 @@ class KeyResumeStateTest {
         KeyResumeState note = new KeyResumeState(
                 ID,
                 acquireOptions,
-                Caller.LEASE_ID_ONLY,
+                Caller.IDENTIFIED_BY_LEASE_ID_ONLY,
                 Instant.EPOCH,
                 acquireOptions.leaseDuration(),
                 Tick.of(0),

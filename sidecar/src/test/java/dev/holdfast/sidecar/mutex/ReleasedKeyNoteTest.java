@@ -35,7 +35,7 @@ class ReleasedKeyNoteTest {
                 .isEqualTo(new KeyResumeState(
                         "s020Nd8-xmuCQA2JsS2QOQ",
                         new AcquireOptions(Duration.ofMinutes(10), Duration.ZERO, false),
-                        Caller.LEASE_ID_ONLY,
+                        Caller.IDENTIFIED_BY_LEASE_ID_ONLY,
                         Instant.ofEpochMilli(1_798_665_481_383L),
                         Duration.ofMinutes(10),
                         new Tick(1_830_292_967_714L, 1_830_292_967_849L, 1_830_128_213_087L),
@@ -50,7 +50,7 @@ class ReleasedKeyNoteTest {
                 .isEqualTo(new KeyResumeState(
                         "f-wF91jXV0YXTJR5Wn3rLw",
                         new AcquireOptions(Duration.ofMinutes(10), Duration.ZERO, false),
-                        Caller.LEASE_ID_ONLY,
+                        Caller.IDENTIFIED_BY_LEASE_ID_ONLY,
                         Instant.ofEpochMilli(1_798_797_492_062L),
                         Duration.ofMinutes(10),
                         new Tick(1_193_753_413_689L, 1_193_753_413_840L, 1_193_595_431_326L),

@@ -91,12 +91,12 @@ class ResumedKeysTest {
 
     @Test
     void keyThatRenewsItselfStaysOnlyIfItsCallerKnowsIt() throws Exception {
-        KeyLease known = acquire("known", AUTO, Caller.LEASE_ID_ONLY);
+        KeyLease known = acquire("known", AUTO, Caller.IDENTIFIED_BY_LEASE_ID_ONLY);
         known.markAcknowledgedByCaller();
-        KeyLease askedFor = acquire("asked-for", AUTO, Caller.LEASE_ID_ONLY);
-        KeyLease repeated = acquire("repeated", AUTO, Caller.LEASE_ID_ONLY);
-        KeyLease unreadTwice = acquire("unread-twice", AUTO, Caller.LEASE_ID_ONLY);
-        KeyLease unread = acquire("unread", AUTO, Caller.LEASE_ID_ONLY);
+        KeyLease askedFor = acquire("asked-for", AUTO, Caller.IDENTIFIED_BY_LEASE_ID_ONLY);
+        KeyLease repeated = acquire("repeated", AUTO, Caller.IDENTIFIED_BY_LEASE_ID_ONLY);
+        KeyLease unreadTwice = acquire("unread-twice", AUTO, Caller.IDENTIFIED_BY_LEASE_ID_ONLY);
+        KeyLease unread = acquire("unread", AUTO, Caller.IDENTIFIED_BY_LEASE_ID_ONLY);
 
         restart();
 
@@ -123,7 +123,7 @@ class ResumedKeysTest {
     void keyInARemovedSlotStillNamesItsSlot() {
         mutex.applySettings(Lock.named("orders", LEASE).withHolders(2));
         KeyLease above = Stream.of(
-                        acquire("crane", AUTO, Caller.LEASE_ID_ONLY), acquire("crane", AUTO, Caller.LEASE_ID_ONLY))
+                        acquire("crane", AUTO, Caller.IDENTIFIED_BY_LEASE_ID_ONLY), acquire("crane", AUTO, Caller.IDENTIFIED_BY_LEASE_ID_ONLY))
                 .filter(lease -> lease.slot().equals(Optional.of(1)))
                 .findAny()
                 .orElseThrow();
@@ -155,7 +155,7 @@ class ResumedKeysTest {
 
     @Test
     void deadlineOfTheApplicationIsThatOfItsLastRenewal() throws Exception {
-        KeyLease before = acquire("key", new AcquireOptions(PATIENCE, PATIENCE, false), Caller.LEASE_ID_ONLY);
+        KeyLease before = acquire("key", new AcquireOptions(PATIENCE, PATIENCE, false), Caller.IDENTIFIED_BY_LEASE_ID_ONLY);
         before.renew(Optional.of(LEASE)).get();
         Duration left = before.validFor();
 
@@ -170,7 +170,7 @@ class ResumedKeysTest {
         Lock key = Lock.key("orders/owned", LEASE);
         KeyLease before = acquire(
                 "owned", new AcquireOptions(expiry, PATIENCE, false), new Caller(Caller.Kind.OWNER, "0".repeat(32)));
-        assertThat(before.grantValidityUntilDeadline()).isTrue();
+        assertThat(before.grantValidityUntilRenewalDeadline()).isTrue();
 
         restart();
 
@@ -190,7 +190,7 @@ class ResumedKeysTest {
 
     @Test
     void handOverGoesOn() throws Exception {
-        KeyLease before = acquire("key", AUTO, Caller.LEASE_ID_ONLY);
+        KeyLease before = acquire("key", AUTO, Caller.IDENTIFIED_BY_LEASE_ID_ONLY);
         before.markAcknowledgedByCaller();
         before.grantValidity();
         before.handOver(EndReason.ABANDONED);
@@ -203,7 +203,7 @@ class ResumedKeysTest {
     }
 
     private KeyGroup acquireAll(AcquireOptions acquireOptions, String... keys) {
-        Outcome outcome = mutex.acquireAll(Stream.of(keys).map(Key::new).toList(), acquireOptions, Caller.LEASE_ID_ONLY)
+        Outcome outcome = mutex.acquireAll(Stream.of(keys).map(Key::new).toList(), acquireOptions, Caller.IDENTIFIED_BY_LEASE_ID_ONLY)
                 .join();
         assertThat(outcome).isInstanceOf(Outcome.Acquired.class);
         KeyGroup group = (KeyGroup) ((Outcome.Acquired) outcome).lease();
@@ -236,7 +236,7 @@ class ResumedKeysTest {
         assertThat(keyLeaseRegistry.find(before.id())).isEmpty();
         assertThat(keyLeaseRegistry.grants()).isEmpty();
         assertThat(keyLeaseRegistry.endReason(before.id())).hasValue(EndReason.RESTARTED);
-        acquire("a", AUTO, Caller.LEASE_ID_ONLY);
+        acquire("a", AUTO, Caller.IDENTIFIED_BY_LEASE_ID_ONLY);
         assertThat(System.nanoTime() - promised).isPositive();
     }
 
@@ -250,7 +250,7 @@ class ResumedKeysTest {
         assertThat(group.grantValidity()).isZero();
         assertThat(keyLeaseRegistry.find(group.id())).isEmpty();
         assertThat(keyLeaseRegistry.endReason(group.id())).hasValue(EndReason.LOST);
-        acquire("a", AUTO, Caller.LEASE_ID_ONLY);
+        acquire("a", AUTO, Caller.IDENTIFIED_BY_LEASE_ID_ONLY);
         assertThat(System.nanoTime() - promised).isPositive();
     }
 
