@@ -66,7 +66,7 @@ final class Priority {
         this.election = election;
         this.environment = environment;
         this.onPodConditionFlagsChanged = onPodConditionFlagsChanged;
-        this.canApplicationLowerPriority = !start.mayWorkWithoutPolling();
+        this.canApplicationLowerPriority = !start.mayApplicationWorkWithoutPolling();
         election.observe(event -> {
             if (event instanceof ElectionEvent.Acquired) {
                 scheduleCheckForWaitingPod();

@@ -152,7 +152,7 @@ record Shutdown(
         if (awaitApiServerResult(hasEnded.copy(), sigtermAt)) {
             releaseAll();
         } else {
-            Duration left = podTermination.timeUntilRelease(sigtermAt, startPolicy.mayWorkWithoutPolling());
+            Duration left = podTermination.timeUntilRelease(sigtermAt, startPolicy.mayApplicationWorkWithoutPolling());
             environment.after(left.toNanos(), () -> killed.complete(null));
             locks.enginesByNodeSetUid().values().forEach(engine -> engine.expireAfter(left));
             if (hasEnded.isDone()

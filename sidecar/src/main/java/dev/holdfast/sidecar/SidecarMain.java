@@ -339,7 +339,7 @@ public final class SidecarMain {
         }
         apiListening.complete(null);
         configWatch.readInitialLabels();
-        startPolicy.enforceLockOrder(locks.leaderElections());
+        startPolicy.enforceLockAcquisitionOrder(locks.leaderElections());
         locks.start();
         // Connect to the Kubernetes API server last, because TLS would take event loop time from the first requests.
         podConditions.ifPresent(PodConditions::start);
@@ -423,7 +423,7 @@ public final class SidecarMain {
         locks.all().forEach(ServedLock::stopAcquiring);
         // Schedule the release only if the application polls, and so stops when its validity ends. Any other
         // application keeps its locks until the sidecar gets SIGTERM, the only proof that the kubelet is killing it.
-        if (!startPolicy.mayWorkWithoutPolling()) {
+        if (!startPolicy.mayApplicationWorkWithoutPolling()) {
             enginesByNodeSetUid.values().forEach(nodes -> nodes.expireAfter(left));
             environment.after(left.toNanos(), () -> {
                 locks.stop(Election::stop);

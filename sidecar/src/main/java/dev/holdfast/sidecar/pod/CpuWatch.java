@@ -28,10 +28,10 @@ public final class CpuWatch {
      * How long the sidecar must have had enough CPU before it stops counting as starved. Without this delay, the state
      * would flap near the threshold.
      */
-    static final Duration RECOVERY_DELAY = Duration.ofSeconds(30);
+    static final Duration MIN_UNSTARVED_TIME_TO_CLEAR_STARVATION = Duration.ofSeconds(30);
 
     /** The sidecar is starved if the timer thread waits for a CPU for at least this fraction of a check interval. */
-    private static final double STARVATION_THRESHOLD = 0.4;
+    private static final double MIN_CPU_WAIT_FRACTION_FOR_STARVATION = 0.4;
 
     private final Environment environment;
     private final LongSupplier cpuWaitNanos;
@@ -98,7 +98,7 @@ public final class CpuWatch {
         double waitFraction = (double) (total - previousCpuWaitNanos) / (double) elapsed;
         lastCheckedAt = now;
         previousCpuWaitNanos = total;
-        if (waitFraction >= STARVATION_THRESHOLD) {
+        if (waitFraction >= MIN_CPU_WAIT_FRACTION_FOR_STARVATION) {
             lastStarvedAt = now;
             totalStarvedNanos += elapsed;
             if (!isStarved) {
@@ -108,7 +108,7 @@ public final class CpuWatch {
                                 + PodContract.CPU_REQUEST_ANNOTATION + ", and its CPU limit if it has one");
                 setStarved(true);
             }
-        } else if (isStarved && now.leastSince(lastStarvedAt) >= RECOVERY_DELAY.toNanos()) {
+        } else if (isStarved && now.leastSince(lastStarvedAt) >= MIN_UNSTARVED_TIME_TO_CLEAR_STARVATION.toNanos()) {
             log.info("this sidecar has enough CPU again");
             setStarved(false);
         }

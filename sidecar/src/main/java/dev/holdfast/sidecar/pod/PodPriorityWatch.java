@@ -61,7 +61,7 @@ final class PodPriorityWatch implements PodWatch {
      * True from a container failure until the application has run for {@link ContainersPhase#MIN_UPTIME_TO_COUNT_AS_STABLE}. During that time, a
      * single request does not prove that it works.
      */
-    private boolean hasRecentlyFailed;
+    private boolean hasContainerRecentlyFailed;
 
     private @Nullable Tick firstRequestAt;
     private int heldLockCount;
@@ -102,13 +102,13 @@ final class PodPriorityWatch implements PodWatch {
         if (firstRequestAt == null) {
             firstRequestAt = now;
         }
-        hasRecentlyFailed &= now.leastSince(firstRequestAt) < ContainersPhase.MIN_UPTIME_TO_COUNT_AS_STABLE.toNanos();
+        hasContainerRecentlyFailed &= now.leastSince(firstRequestAt) < ContainersPhase.MIN_UPTIME_TO_COUNT_AS_STABLE.toNanos();
         if (containerState == ContainersPhase.FAILING) {
             containerState = ContainersPhase.JUST_STARTED;
             podReadDelay = INITIAL_POD_READ_DELAY;
             schedulePodRead();
         }
-        isApplicationKnownHealthy = !hasRecentlyFailed;
+        isApplicationKnownHealthy = !hasContainerRecentlyFailed;
         updatePriority();
     }
 
@@ -131,16 +131,16 @@ final class PodPriorityWatch implements PodWatch {
         }
         containerState = view.containersPhase();
         if (containerState == ContainersPhase.FAILING) {
-            hasRecentlyFailed = true;
+            hasContainerRecentlyFailed = true;
             isApplicationKnownHealthy = false;
             firstRequestAt = null;
         } else if (containerState == ContainersPhase.STEADY) {
-            hasRecentlyFailed = false;
+            hasContainerRecentlyFailed = false;
             isApplicationKnownHealthy = true;
         }
         updatePriority();
         schedulePodRead();
-        yieldLocksIfNotWorking();
+        yieldLocksIfPodIsFailingOrSlowToStart();
     }
 
     private void updatePriority() {
@@ -190,7 +190,7 @@ final class PodPriorityWatch implements PodWatch {
         if (checkCountSinceLastRequest == CHECKS_WITHOUT_REQUEST_BEFORE_POD_READ) {
             environment.after(0, pod::read); // The application may have crashed.
         }
-        yieldLocksIfNotWorking();
+        yieldLocksIfPodIsFailingOrSlowToStart();
     }
 
     /**
@@ -198,7 +198,7 @@ final class PodPriorityWatch implements PodWatch {
      * grace period keeps a new workload from moving its lock just because another pod starts slightly sooner. A
      * terminating pod keeps its locks, because its application may need them to finish.
      */
-    private void yieldLocksIfNotWorking() {
+    private void yieldLocksIfPodIsFailingOrSlowToStart() {
         boolean isGracePeriodOver = containerState != ContainersPhase.JUST_STARTED
                 && CHECK_INTERVAL_WHILE_HOLDING
                                 .multipliedBy(checkCountSinceLockAcquired)

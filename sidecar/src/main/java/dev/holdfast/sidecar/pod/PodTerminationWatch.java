@@ -29,7 +29,7 @@ public final class PodTerminationWatch {
     private static final Logger log = LoggerFactory.getLogger("kubernetes");
 
     /** How long the application may still run after the grace period has ended, or after the sidecar's SIGTERM. */
-    private static final Duration MAX_KILL_DELAY = Duration.ofMillis(500);
+    private static final Duration MAX_KILL_DELAY_AFTER_GRACE_PERIOD_OR_SIGTERM = Duration.ofMillis(500);
 
     /** How long the application may still run after the sidecar's SIGTERM if the pod was force-deleted. */
     private static final Duration MAX_KILL_DELAY_AFTER_FORCE_DELETE = Duration.ofSeconds(1);
@@ -141,8 +141,8 @@ public final class PodTerminationWatch {
                 && view.canSidecarImageResumeLeases();
         Duration timeFromPreStopToKill = switch (terminationState) {
             case TerminationState.Terminating(var grace, var mayOverrun) ->
-                grace.plus(mayOverrun ? EXTRA_VALIDITY_FOR_PRE_STOP_OVERRUN : MAX_KILL_DELAY);
-            case TerminationState.ForceDeleted _ -> MIN_GRACE_PERIOD.plus(MAX_KILL_DELAY);
+                grace.plus(mayOverrun ? EXTRA_VALIDITY_FOR_PRE_STOP_OVERRUN : MAX_KILL_DELAY_AFTER_GRACE_PERIOD_OR_SIGTERM);
+            case TerminationState.ForceDeleted _ -> MIN_GRACE_PERIOD.plus(MAX_KILL_DELAY_AFTER_GRACE_PERIOD_OR_SIGTERM);
             case TerminationState.NotTerminating _, TerminationState.EvictionPending _ -> null;
         };
         if (unverifiedPreStopAt != null && timeFromPreStopToKill != null) {
@@ -212,8 +212,8 @@ public final class PodTerminationWatch {
         return switch (terminationState()) {
             case TerminationState.NotTerminating _ -> Duration.ZERO;
             case TerminationState.Terminating(var _, var mayOverrun) ->
-                mayOverrun && worksWithoutPolling ? MAX_KILL_DELAY_AFTER_PRE_STOP_OVERRUN : MAX_KILL_DELAY;
-            case TerminationState.EvictionPending _ -> MAX_KILL_DELAY;
+                mayOverrun && worksWithoutPolling ? MAX_KILL_DELAY_AFTER_PRE_STOP_OVERRUN : MAX_KILL_DELAY_AFTER_GRACE_PERIOD_OR_SIGTERM;
+            case TerminationState.EvictionPending _ -> MAX_KILL_DELAY_AFTER_GRACE_PERIOD_OR_SIGTERM;
             case TerminationState.ForceDeleted _ -> MAX_KILL_DELAY_AFTER_FORCE_DELETE;
         };
     }
@@ -237,6 +237,6 @@ public final class PodTerminationWatch {
      * normally, without a forced deletion or an overrunning {@code preStop} hook.
      */
     public Duration servingTimeAfterSigterm() {
-        return maxRuntimeAfterSigterm(true).minus(MAX_KILL_DELAY);
+        return maxRuntimeAfterSigterm(true).minus(MAX_KILL_DELAY_AFTER_GRACE_PERIOD_OR_SIGTERM);
     }
 }

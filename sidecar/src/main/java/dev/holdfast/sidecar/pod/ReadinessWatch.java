@@ -21,14 +21,14 @@ public final class ReadinessWatch {
      * Limits polling to ten minutes in total. A limit is needed because some readiness probes pass only in the pod that
      * holds the lock, so a healthy standby may never become ready.
      */
-    private static final int MAX_POD_READS = 15;
+    private static final int MAX_SCHEDULED_POD_REREADS = 15;
 
     private final Environment environment;
     private final OwnPod pod;
     private final Consumer<Boolean> onReadiness;
     private final BooleanSupplier wouldReadinessRaisePriority;
     private boolean hasBeenReady;
-    private int podReadCount;
+    private int scheduledPodRereadCount;
     private Environment.Timer podReadTimer = () -> {};
 
     /**
@@ -60,10 +60,10 @@ public final class ReadinessWatch {
         hasBeenReady = view.isReady();
         onReadiness.accept(hasBeenReady);
         if (view.containersPhase() == ContainersPhase.STEADY
-                && podReadCount < MAX_POD_READS
+                && scheduledPodRereadCount < MAX_SCHEDULED_POD_REREADS
                 && wouldReadinessRaisePriority.getAsBoolean()) {
             podReadTimer = environment.after(
-                    POD_READ_DELAY_INCREMENT.multipliedBy(++podReadCount).toNanos(), pod::read);
+                    POD_READ_DELAY_INCREMENT.multipliedBy(++scheduledPodRereadCount).toNanos(), pod::read);
         }
     }
 }

@@ -38,7 +38,7 @@ record StartAlways() implements StartPolicy {
     }
 
     @Override
-    public void enforceLockOrder(List<Election> leaders) {}
+    public void enforceLockAcquisitionOrder(List<Election> leaders) {}
 
     @Override
     public List<Election> locksRequiredForStartup(List<Election> leaders) {
@@ -77,7 +77,7 @@ record StartAlways() implements StartPolicy {
     }
 
     @Override
-    public boolean mayWorkWithoutPolling() {
+    public boolean mayApplicationWorkWithoutPolling() {
         return false;
     }
 }

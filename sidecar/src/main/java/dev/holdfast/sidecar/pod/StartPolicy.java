@@ -53,7 +53,7 @@ public sealed interface StartPolicy permits StartAlways, StartWhenHeld {
             Optional<Path> restartMarkerFile);
 
     /** Sets the order in which the pod acquires its Leader locks, if it needs one. Call it before the elections start. */
-    void enforceLockOrder(List<Election> leaders);
+    void enforceLockAcquisitionOrder(List<Election> leaders);
 
     /** The locks that the pod must hold before its startup probe passes. */
     List<Election> locksRequiredForStartup(List<Election> leaders);
@@ -92,5 +92,5 @@ public sealed interface StartPolicy permits StartAlways, StartWhenHeld {
      * Whether the application may work without polling the sidecar. If so, it is only certain to have stopped once the
      * kubelet has killed it.
      */
-    boolean mayWorkWithoutPolling();
+    boolean mayApplicationWorkWithoutPolling();
 }

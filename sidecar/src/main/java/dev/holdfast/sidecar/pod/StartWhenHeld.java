@@ -51,7 +51,7 @@ record StartWhenHeld(boolean stopsContainersOnLockLoss, boolean wasApplicationSt
      * prevents a deadlock between two pods.
      */
     @Override
-    public void enforceLockOrder(List<Election> leaders) {
+    public void enforceLockAcquisitionOrder(List<Election> leaders) {
         List<Election> ordered =
                 leaders.stream().sorted(Comparator.comparing(Election::lock)).toList();
         for (int i = 0; i + 1 < ordered.size(); i++) {
@@ -113,7 +113,7 @@ record StartWhenHeld(boolean stopsContainersOnLockLoss, boolean wasApplicationSt
     }
 
     @Override
-    public boolean mayWorkWithoutPolling() {
+    public boolean mayApplicationWorkWithoutPolling() {
         return true;
     }
 }

@@ -53,7 +53,7 @@ final class UnstartedHolderWatch implements PodWatch {
      * How long after the last failed liveness probe a SIGTERM still counts as the restart that this sidecar requested.
      * A later SIGTERM has another cause, such as a finished Job.
      */
-    private static final Duration RESTART_REQUEST_TIMEOUT = Duration.ofSeconds(10);
+    private static final Duration MAX_SIGTERM_DELAY_AFTER_RESTART_REQUEST = Duration.ofSeconds(10);
 
     /**
      * How long a restarted sidecar must have run before it requests another restart. With less uptime, the kubelet
@@ -185,12 +185,12 @@ final class UnstartedHolderWatch implements PodWatch {
         if (restartCountWhenRestartRequested.isPresent()
                 && (wasApplicationContainerCreated
                         || view.sidecarRestartCount() > restartCountWhenRestartRequested.getAsInt())) {
-            finishRestartRequest(view.creationGate());
+            handOverOrAllowStartAfterRequestedRestart(view.creationGate());
         } else if (wasApplicationContainerCreated) {
             // The marker file may stay, because a later process will also see that a container was created.
             if (isFailingLivenessProbe) {
                 isFailingLivenessProbe = false;
-                environment.after(RESTART_REQUEST_TIMEOUT.toNanos(), () -> hasRequestedRestart = false);
+                environment.after(MAX_SIGTERM_DELAY_AFTER_RESTART_REQUEST.toNanos(), () -> hasRequestedRestart = false);
             }
         } else if (restartCountWhenRestartRequested.isEmpty()
                 && view.creationGate() != ContainerCreationGate.UNSTOPPABLE) {
@@ -211,7 +211,7 @@ final class UnstartedHolderWatch implements PodWatch {
      * lets the pod start. It hands over only if the marker file could be deleted. A later process would otherwise read
      * the old restart count from that file, and mistake a stale pod status for a current one.
      */
-    private void finishRestartRequest(ContainerCreationGate containerCreationGate) {
+    private void handOverOrAllowStartAfterRequestedRestart(ContainerCreationGate containerCreationGate) {
         restartCountWhenRestartRequested = OptionalInt.empty();
         boolean isStopped = containerCreationGate == ContainerCreationGate.WAITS_FOR_STARTUP_PROBE
                 || (containerCreationGate == ContainerCreationGate.BLOCKED

@@ -28,7 +28,7 @@ class LockOrderTest {
         List<Election> elections = List.of(
                 // On purpose not in the order of their names.
                 new Election(redlock, Lock.named("reports", LEASE)), new Election(redlock, accounts));
-        StartPolicy.of(Start.WhenHeld, Map.of()).enforceLockOrder(elections);
+        StartPolicy.of(Start.WhenHeld, Map.of()).enforceLockAcquisitionOrder(elections);
         elections.forEach(Election::start);
         return elections;
     }
