@@ -32,7 +32,7 @@ record SharedMemoryFiles(Path directory, String podUid) {
      * The space reserved for each lease in the lease file. It is enough for the longest key and pod name, with nine
      * Redis nodes that the operator manages or with three external ones.
      */
-    private static final int BYTES_PER_LEASE = 2 << 10;
+    private static final int FILE_BYTES_RESERVED_PER_LEASE = 2 << 10;
 
     /** Extra space for leases on more than three external Redis nodes, and for the second copy that a write needs. */
     private static final int LEASE_FILE_SPARE_BYTES = 62 << 10;
@@ -68,7 +68,7 @@ record SharedMemoryFiles(Path directory, String podUid) {
         int others = locks.stream()
                 .mapToInt(lock -> lock.mode() == LockMode.Shards ? LockFile.MOST_SHARDS : 1)
                 .sum();
-        return Math.min(LEASE_FILE_SPARE_BYTES + BYTES_PER_LEASE * (keys + others), MAX_LEASE_FILE_BYTES);
+        return Math.min(LEASE_FILE_SPARE_BYTES + FILE_BYTES_RESERVED_PER_LEASE * (keys + others), MAX_LEASE_FILE_BYTES);
     }
 
     /** Deletes this pod's files. Call it when the pod terminates. */
