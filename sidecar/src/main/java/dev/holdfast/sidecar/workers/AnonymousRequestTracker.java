@@ -13,7 +13,7 @@ final class AnonymousRequestTracker {
      * How long an application must keep requesting the lock to count as waiting for it. Either one request stays open
      * this long, or at least {@link #MIN_REQUESTS_FOR_STEADY_DEMAND} requests span this time.
      */
-    private static final long STEADY_DEMAND_THRESHOLD_NANOS =
+    private static final long MIN_REQUEST_SPAN_FOR_STEADY_DEMAND_NANOS =
             Duration.ofSeconds(10).toNanos();
 
     private static final int MIN_REQUESTS_FOR_STEADY_DEMAND = 3;
@@ -55,7 +55,7 @@ final class AnonymousRequestTracker {
         hasSeenRequest = true;
         requestsInSeries = Math.min(requestsInSeries + 1, MIN_REQUESTS_FOR_STEADY_DEMAND);
         isDemandSteady |= requestsInSeries == MIN_REQUESTS_FOR_STEADY_DEMAND
-                && now - seriesStartNanos >= STEADY_DEMAND_THRESHOLD_NANOS;
+                && now - seriesStartNanos >= MIN_REQUEST_SPAN_FOR_STEADY_DEMAND_NANOS;
         if (openRequests++ == 0) {
             requestsOpenSinceNanos = now;
         }
@@ -70,7 +70,7 @@ final class AnonymousRequestTracker {
     Demand demand(long now) {
         boolean keepsAsking = isDemandSteady
                 ? !hasSeriesEnded(now)
-                : openRequests > 0 && now - requestsOpenSinceNanos >= STEADY_DEMAND_THRESHOLD_NANOS;
+                : openRequests > 0 && now - requestsOpenSinceNanos >= MIN_REQUEST_SPAN_FOR_STEADY_DEMAND_NANOS;
         return keepsAsking ? Demand.STEADY : hasSeenRequest ? Demand.OCCASIONAL : Demand.NONE;
     }
 
@@ -82,7 +82,7 @@ final class AnonymousRequestTracker {
         if (demand(now) == Demand.STEADY) {
             return openRequests > 0 ? TermAssignment.NEVER : lastRequestEndNanos + MAX_REQUEST_GAP_NANOS;
         }
-        return openRequests > 0 ? requestsOpenSinceNanos + STEADY_DEMAND_THRESHOLD_NANOS : TermAssignment.NEVER;
+        return openRequests > 0 ? requestsOpenSinceNanos + MIN_REQUEST_SPAN_FOR_STEADY_DEMAND_NANOS : TermAssignment.NEVER;
     }
 
     private boolean hasSeriesEnded(long now) {

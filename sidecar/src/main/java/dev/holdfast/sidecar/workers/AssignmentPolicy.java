@@ -18,7 +18,7 @@ sealed interface AssignmentPolicy permits LeaderAssignmentPolicy, WhenHeldAssign
     }
 
     /** Whether the polling worker may be given a term that it does not have yet. */
-    default boolean acceptsNewTerm(WorkerCoordinator workerCoordinator, PollRequest pollRequest) {
+    default boolean mayAssignNewTermToWorker(WorkerCoordinator workerCoordinator, PollRequest pollRequest) {
         return pollRequest.wantsNewTerm();
     }
 
@@ -66,7 +66,7 @@ sealed interface AssignmentPolicy permits LeaderAssignmentPolicy, WhenHeldAssign
     }
 
     /** Whether a worker that resigns a term is assumed to want another one, until its next poll says otherwise. */
-    default boolean wantsNewTermAfterResigning() {
+    default boolean assumesResigningWorkerWantsNewTerm() {
         return true;
     }
 

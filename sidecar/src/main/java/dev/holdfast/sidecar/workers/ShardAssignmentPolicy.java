@@ -21,7 +21,7 @@ final class ShardAssignmentPolicy implements AssignmentPolicy {
      * must either process or release the shard.
      */
     @Override
-    public boolean acceptsNewTerm(WorkerCoordinator workerCoordinator, PollRequest pollRequest) {
+    public boolean mayAssignNewTermToWorker(WorkerCoordinator workerCoordinator, PollRequest pollRequest) {
         return pollRequest.wantsNewTerm() || !workerCoordinator.isTermWantedByOtherWorker(pollRequest.workerId());
     }
 
@@ -34,7 +34,7 @@ final class ShardAssignmentPolicy implements AssignmentPolicy {
     public boolean mayExtendValidity(
             WorkerCoordinator workerCoordinator, TermAssignment assignment, PollRequest pollRequest) {
         boolean isBlockedByHungRound = workerCoordinator.isStuckOnEndedTerm(pollRequest.workerId())
-                && !WorkerCoordinator.isListedInPoll(assignment, pollRequest)
+                && !WorkerCoordinator.isFencingTokenListedInPoll(assignment, pollRequest)
                 && host.now() - assignment.assignedAtNanos > WorkerCoordinator.WORKER_RESPONSE_GRACE_PERIOD_NANOS
                 && host.hasOtherPodInShardRoster(true);
         return !isBlockedByHungRound;
@@ -62,7 +62,7 @@ final class ShardAssignmentPolicy implements AssignmentPolicy {
     }
 
     @Override
-    public boolean wantsNewTermAfterResigning() {
+    public boolean assumesResigningWorkerWantsNewTerm() {
         return false;
     }
 

@@ -26,14 +26,14 @@ final class ShardBackOff {
      * How long this pod declines shards after a repeated failure, even if the other pods decline them too. This gives
      * another pod that failed earlier time to poll and accept shards again.
      */
-    private static final long PEER_HEAD_START_NANOS = Duration.ofSeconds(5).toNanos();
+    private static final long MIN_SHARD_REFUSAL_AFTER_REPEAT_FAILURE_NANOS = Duration.ofSeconds(5).toNanos();
 
     /**
      * How long before this pod's failure another pod must have joined the shard roster to rule out a general outage.
      * If such a pod is healthy, the failure is local to this pod. A pod that joined later proves nothing: it may be
      * healthy only because it missed an outage that affects all pods.
      */
-    private static final long MIN_HEALTHY_PEER_MEMBERSHIP_NANOS =
+    private static final long MIN_PEER_ROSTER_AGE_TO_RULE_OUT_OUTAGE_NANOS =
             Duration.ofSeconds(10).toNanos();
 
     /** The longest backoff of the client libraries for a shard that keeps failing. */
@@ -61,13 +61,13 @@ final class ShardBackOff {
 
         /**
          * When the client would retry the shard. Its backoff starts at one second and doubles with each repeat. The
-         * result is at least {@link #PEER_HEAD_START_NANOS} after the failure.
+         * result is at least {@link #MIN_SHARD_REFUSAL_AFTER_REPEAT_FAILURE_NANOS} after the failure.
          */
         long clientRetryAtNanos() {
             return failedAtNanos
                     + Math.clamp(
                             Duration.ofSeconds(1L << Math.min(repeatCount, 5)).toNanos(),
-                            PEER_HEAD_START_NANOS,
+                            MIN_SHARD_REFUSAL_AFTER_REPEAT_FAILURE_NANOS,
                             MAX_CLIENT_BACKOFF_NANOS);
         }
     }
@@ -172,10 +172,10 @@ final class ShardBackOff {
         long lastFailure = reportAsFailingUntilNanos - MIN_BACKOFF_NANOS;
         boolean isOutage = now < reportAsFailingUntilNanos
                 && !host.hasOtherHealthyPodInShardRoster(
-                        Duration.ofNanos(now - lastFailure + MIN_HEALTHY_PEER_MEMBERSHIP_NANOS));
+                        Duration.ofNanos(now - lastFailure + MIN_PEER_ROSTER_AGE_TO_RULE_OUT_OUTAGE_NANOS));
         return (isOutage && repeated.stream().allMatch(failure -> now >= failure.clientRetryAtNanos()))
                 || !host.hasOtherPodInShardRoster(
-                        repeated.stream().allMatch(failure -> now - failure.failedAtNanos >= PEER_HEAD_START_NANOS));
+                        repeated.stream().allMatch(failure -> now - failure.failedAtNanos >= MIN_SHARD_REFUSAL_AFTER_REPEAT_FAILURE_NANOS));
     }
 
     private Stream<Failure> recentFailures() {

@@ -30,7 +30,7 @@ final class TermAssignment {
     static final long NEVER = Long.MAX_VALUE;
 
     /** The value of {@link #newestWorkerSequenceAtDisconnect} in a crash loop, where no new worker may continue the term. */
-    static final long NO_REPLACEMENT_WORKER_ALLOWED = NEVER - 1;
+    static final long SEQUENCE_THAT_BLOCKS_REPLACEMENT_WORKERS = NEVER - 1;
 
     enum Phase {
         /** The term has not been assigned to any worker yet. */

@@ -12,7 +12,7 @@ import java.time.Duration;
 final class WhenHeldAssignmentPolicy implements AssignmentPolicy {
 
     /** Added to a poll delay, because a response rounds it down to whole milliseconds. */
-    private static final long ROUNDING_MARGIN_NANOS = Duration.ofMillis(1).toNanos();
+    private static final long POLL_DELAY_ROUNDING_MARGIN_NANOS = Duration.ofMillis(1).toNanos();
 
     @Override
     public boolean mayContinueTermAfterValidityEnded(
@@ -27,7 +27,7 @@ final class WhenHeldAssignmentPolicy implements AssignmentPolicy {
     @Override
     public long onPollForExpiredTerm(WorkerCoordinator workerCoordinator, TermAssignment assignment) {
         long remainingNanos = workerCoordinator.remainingLockDelayNanos(assignment);
-        return remainingNanos > 0 ? remainingNanos + ROUNDING_MARGIN_NANOS : TermAssignment.NEVER;
+        return remainingNanos > 0 ? remainingNanos + POLL_DELAY_ROUNDING_MARGIN_NANOS : TermAssignment.NEVER;
     }
 
     @Override

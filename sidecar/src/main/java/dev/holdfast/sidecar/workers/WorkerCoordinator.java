@@ -75,7 +75,7 @@ public class WorkerCoordinator {
             Duration.ofSeconds(1).toNanos();
 
     /** A process that exits sooner than this after it got a term counts as crashed, even if its exit is graceful. */
-    private static final long MIN_UPTIME_FOR_CLEAN_EXIT_NANOS =
+    private static final long MIN_TERM_TIME_FOR_NON_CRASH_EXIT_NANOS =
             Duration.ofSeconds(1).toNanos();
 
     private final AssignmentPolicy policy;
@@ -147,7 +147,7 @@ public class WorkerCoordinator {
         boolean wantsNewTerm;
 
         /** Whether the worker has announced that it stops working on shards. */
-        boolean hasStoppedShardWork;
+        boolean hasAnnouncedStopOfShardWork;
 
         /**
          * Since when the worker's polls have listed a term that this pod no longer holds; {@code NEVER} if they do not.
@@ -176,7 +176,7 @@ public class WorkerCoordinator {
             if (!term.worker().isEmpty()) {
                 resumed.phase = Phase.ASSIGNED;
                 resumed.reservedForWorkerUntilNanos = deadlineAfter(term.remainingWorkerReservation());
-                resumed.assignedAtNanos = host.now() - MIN_UPTIME_FOR_CLEAN_EXIT_NANOS;
+                resumed.assignedAtNanos = host.now() - MIN_TERM_TIME_FOR_NON_CRASH_EXIT_NANOS;
                 resumed.pollDueAtNanos = host.now();
                 workerHistory = saved == History.NONE ? History.LONG_RUNNING : saved;
             }
@@ -202,16 +202,16 @@ public class WorkerCoordinator {
         for (TermAssignment each : assignmentByTerm.values()) {
             if (each.phase == Phase.UNRESPONSIVE
                     && each.belongsTo(pollRequest.workerId())
-                    && !isListedInPoll(each, pollRequest)) {
+                    && !isFencingTokenListedInPoll(each, pollRequest)) {
                 each.endWorkerReservation(host.now());
             }
         }
         syncAssignments();
         Worker worker = getOrCreateWorker(pollRequest.workerId());
         setWantsNewTerm(pollRequest.workerId(), pollRequest.wantsNewTerm());
-        worker.hasStoppedShardWork &= !pollRequest.wantsNewTerm();
+        worker.hasAnnouncedStopOfShardWork &= !pollRequest.wantsNewTerm();
         boolean reportsStaleTerm = assignmentByTerm.values().stream()
-                        .filter(each -> isListedInPoll(each, pollRequest))
+                        .filter(each -> isFencingTokenListedInPoll(each, pollRequest))
                         .count()
                 < pollRequest.fencingTokensInUse().size();
         worker.workingOnEndedTermSinceNanos =
@@ -238,7 +238,7 @@ public class WorkerCoordinator {
     }
 
     /** Whether the poll lists the term's fencing token, which means that the worker is working under that term. */
-    static boolean isListedInPoll(TermAssignment assignment, PollRequest pollRequest) {
+    static boolean isFencingTokenListedInPoll(TermAssignment assignment, PollRequest pollRequest) {
         return pollRequest.fencingTokensInUse().contains(assignment.term.fencingToken());
     }
 
@@ -263,12 +263,12 @@ public class WorkerCoordinator {
 
     /** Whether the polling worker may be granted validity for this term. */
     boolean mayGrantValidity(TermAssignment assignment, PollRequest pollRequest, long workerSequenceNumber) {
-        boolean acceptsTerm = policy.acceptsNewTerm(this, pollRequest);
+        boolean acceptsTerm = policy.mayAssignNewTermToWorker(this, pollRequest);
         boolean isOwn = assignment.belongsTo(pollRequest.workerId());
         boolean replacesCrashed = acceptsTerm && workerSequenceNumber > assignment.newestWorkerSequenceAtDisconnect;
         return switch (assignment.phase) {
             case UNASSIGNED -> acceptsTerm;
-            case WORKER_UNKNOWN -> isListedInPoll(assignment, pollRequest);
+            case WORKER_UNKNOWN -> isFencingTokenListedInPoll(assignment, pollRequest);
             case ASSIGNED -> isOwn ? policy.mayExtendValidity(this, assignment, pollRequest) : replacesCrashed;
             case UNRESPONSIVE -> policy.mayContinueTermAfterValidityEnded(this, assignment, pollRequest);
             case EXPIRED -> replacesCrashed || policy.mayContinueTermAfterValidityEnded(this, assignment, pollRequest);
@@ -296,7 +296,7 @@ public class WorkerCoordinator {
     /** Assigns the term to the polling worker and returns its validity. Returns zero if the term has none left. */
     Duration grantValidity(TermAssignment assignment, PollRequest pollRequest) {
         boolean isStopping =
-                assignment.originalHandOverDeadlineNanos != NEVER && isListedInPoll(assignment, pollRequest);
+                assignment.originalHandOverDeadlineNanos != NEVER && isFencingTokenListedInPoll(assignment, pollRequest);
         Duration validFor = isStopping ? assignment.term.prolong() : assignment.term.promise();
         if (validFor.isPositive()) {
             assignment.assignedAtNanos =
@@ -446,7 +446,7 @@ public class WorkerCoordinator {
      */
     public boolean resign(String id, Optional<ActiveTerm> term) {
         syncAssignments();
-        getOrCreateWorker(id).wantsNewTerm |= policy.wantsNewTermAfterResigning();
+        getOrCreateWorker(id).wantsNewTerm |= policy.assumesResigningWorkerWantsNewTerm();
         // Check the worker id, not just the fencing token. Older sidecar versions gave the token to all workers of the
         // pod.
         Optional<TermAssignment> own = term.map(assignmentByTerm::get).filter(assignment -> assignment.belongsTo(id));
@@ -458,10 +458,10 @@ public class WorkerCoordinator {
     /** Records that a worker wants no more shards. Returns whether it was this pod's last worker. */
     public boolean removeShardWorker(String id) {
         setWantsNewTerm(id, false);
-        getOrCreateWorker(id).hasStoppedShardWork = true;
+        getOrCreateWorker(id).hasAnnouncedStopOfShardWork = true;
         update();
         // Check the assignments too: after a sidecar restart, a worker can own shards before its first poll.
-        return !anyResponsiveWorkerMatches(other -> !other.hasStoppedShardWork)
+        return !anyResponsiveWorkerMatches(other -> !other.hasAnnouncedStopOfShardWork)
                 && assignmentByTerm.values().stream()
                         .noneMatch(assignment -> assignment.hasActiveWorker() && !assignment.belongsTo(id));
     }
@@ -505,7 +505,7 @@ public class WorkerCoordinator {
             for (TermAssignment each : own) {
                 each.endWorkerReservation(host.now());
                 each.newestWorkerSequenceAtDisconnect =
-                        isCrashLoop ? TermAssignment.NO_REPLACEMENT_WORKER_ALLOWED : lastWorkerSequenceNumber;
+                        isCrashLoop ? TermAssignment.SEQUENCE_THAT_BLOCKS_REPLACEMENT_WORKERS : lastWorkerSequenceNumber;
             }
         }
         update();
@@ -516,7 +516,7 @@ public class WorkerCoordinator {
                 && assignment.phase != Phase.ENDED
                 && !assignment.term.isHandingOver()
                 && (cause != DisconnectCause.BY_GRACEFUL_EXIT
-                        || host.now() - assignment.assignedAtNanos < MIN_UPTIME_FOR_CLEAN_EXIT_NANOS);
+                        || host.now() - assignment.assignedAtNanos < MIN_TERM_TIME_FOR_NON_CRASH_EXIT_NANOS);
     }
 
     private List<TermAssignment> assignmentsOf(String id) {
