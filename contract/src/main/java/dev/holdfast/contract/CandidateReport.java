@@ -61,7 +61,8 @@ public record CandidateReport(Cause cause, String message) {
             // format 0) write the reason NotHeld for every cause.
             Optional<Cause> byMessage = found.find()
                     ? findFirst(cause -> cause.messagePrefixCode.equals(found.group(1)))
-                    : findFirst(cause -> !cause.legacyMessagePhrase.isEmpty() && text.contains(cause.legacyMessagePhrase));
+                    : findFirst(
+                            cause -> !cause.legacyMessagePhrase.isEmpty() && text.contains(cause.legacyMessagePhrase));
             return byMessage.or(() ->
                     findFirst(cause -> cause.messagePrefixCode.isEmpty() && cause.conditionReason.equals(reason)));
         }

@@ -520,8 +520,7 @@ public record DistributedLockSpec(
     @JsonInclude(JsonInclude.Include.NON_NULL)
     public record AppHealth(
             @JsonPropertyDescription(
-                    "The HTTP request of the check. A healthy application responds with a status from 200"
-                            + " to 399.")
+                    "The HTTP request of the check. A healthy application responds with a status from 200" + " to 399.")
             @Required
             HttpGet httpGet,
 

@@ -13,12 +13,11 @@ import org.jspecify.annotations.Nullable;
 /** The observed state of a lock. It changes with the holders, candidates, spec or conditions, never on renewals. */
 @JsonInclude(JsonInclude.Include.NON_NULL)
 public record DistributedLockStatus(
-        @JsonPropertyDescription(
-                "Every lock has the conditions Ready, NodeSetReady and Held. Degraded appears while a"
-                        + " holder does not work or gets no traffic, pods lack the readiness gate, the Redis nodes"
-                        + " contradict what a pod reports, or a WhenHeld pod runs without the lock. Suspended appears"
-                        + " with spec.suspend, and Preferred with spec.prefer. StandbyReady appears if clusters share"
-                        + " the lock. HandedOver appears with the annotation holdfast.dev/hand-over.")
+        @JsonPropertyDescription("Every lock has the conditions Ready, NodeSetReady and Held. Degraded appears while a"
+                + " holder does not work or gets no traffic, pods lack the readiness gate, the Redis nodes"
+                + " contradict what a pod reports, or a WhenHeld pod runs without the lock. Suspended appears"
+                + " with spec.suspend, and Preferred with spec.prefer. StandbyReady appears if clusters share"
+                + " the lock. HandedOver appears with the annotation holdfast.dev/hand-over.")
         List<Condition> conditions,
 
         @JsonPropertyDescription(
@@ -44,8 +43,7 @@ public record DistributedLockStatus(
         @JsonPropertyDescription("How many pods of the lock have a running sidecar, including the holder.")
         int candidates,
 
-        @JsonPropertyDescription(
-                "How many times the lock, or one of its shards, has been acquired by any pod.")
+        @JsonPropertyDescription("How many times the lock, or one of its shards, has been acquired by any pod.")
         long transitions,
 
         @JsonPropertyDescription(
@@ -80,8 +78,8 @@ public record DistributedLockStatus(
         List<ClusterShare> clusters,
 
         @JsonPropertyDescription(
-                "The progress of the hand-over that was requested with the annotation"
-                        + " holdfast.dev/hand-over.") @Nullable
+                "The progress of the hand-over that was requested with the annotation" + " holdfast.dev/hand-over.")
+        @Nullable
         HandOverRequest handOver,
 
         @JsonPropertyDescription(
@@ -90,10 +88,9 @@ public record DistributedLockStatus(
         @Nullable
         Integer shards,
 
-        @JsonPropertyDescription(
-                "The pods that the condition Degraded is about, sorted by name. The condition's reason"
-                        + " says what is wrong with them. Absent if that reason is NoHealthyPod. After an upgrade"
-                        + " from 0.0.6 or earlier, it is absent until the status next changes.")
+        @JsonPropertyDescription("The pods that the condition Degraded is about, sorted by name. The condition's reason"
+                + " says what is wrong with them. Absent if that reason is NoHealthyPod. After an upgrade"
+                + " from 0.0.6 or earlier, it is absent until the status next changes.")
         @Size(max = MOST_DEGRADED_PODS)
         @Nullable
         List<String> degradedPods) {
@@ -231,7 +228,8 @@ public record DistributedLockStatus(
 
             @JsonPropertyDescription(
                     "The fencing token of the holder that was asked to hand over. Absent until a holder"
-                            + " has been asked.") @Nullable
+                            + " has been asked.")
+            @Nullable
             Long fencingToken) {}
 
     @JsonInclude(JsonInclude.Include.NON_NULL)
@@ -265,8 +263,7 @@ public record DistributedLockStatus(
     /** A term: the period during which one pod held the lock with one fencing token. */
     @JsonInclude(JsonInclude.Include.NON_NULL)
     public record Turn(
-            @JsonPropertyDescription(
-                    "The pod that held the lock. A pod of another cluster is written as pod.cluster.")
+            @JsonPropertyDescription("The pod that held the lock. A pod of another cluster is written as pod.cluster.")
             @Size(max = 320)
             String pod,
 
@@ -281,22 +278,19 @@ public record DistributedLockStatus(
             String since,
 
             @JsonPropertyDescription(
-                    "When the term ended, or when the end was noticed. Absent while the pod still holds"
-                            + " the lock.")
+                    "When the term ended, or when the end was noticed. Absent while the pod still holds" + " the lock.")
             @Size(max = 64)
             @Nullable
             String until,
 
-            @JsonPropertyDescription(
-                    "How the term ended: Released, HandedOver, Suspended, PodDeleted, Unhealthy,"
-                            + " LostQuorum, Vanished or Unknown. Later versions may add values. Absent while the pod"
-                            + " still holds the lock.")
+            @JsonPropertyDescription("How the term ended: Released, HandedOver, Suspended, PodDeleted, Unhealthy,"
+                    + " LostQuorum, Vanished or Unknown. Later versions may add values. Absent while the pod"
+                    + " still holds the lock.")
             @Size(max = 64)
             @Nullable
             String ended,
 
-            @JsonPropertyDescription(
-                    "A human-readable explanation of why the term ended.") @Size(max = 256) @Nullable
+            @JsonPropertyDescription("A human-readable explanation of why the term ended.") @Size(max = 256) @Nullable
             String message) {
 
         /**

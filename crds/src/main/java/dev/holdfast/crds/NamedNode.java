@@ -19,8 +19,7 @@ import java.util.Map;
         message =
                 "only a Redis node that the operator runs has a Service; add run: true, or remove serviceType and serviceAnnotations")
 public record NamedNode(
-        @JsonPropertyDescription(
-                "The address at which all clusters reach the Redis node, as host:port.")
+        @JsonPropertyDescription("The address at which all clusters reach the Redis node, as host:port.")
         @Required
         @ValidationRule(
                 value = "self == oldSelf",

@@ -49,17 +49,15 @@ public record RedisNodeSetSpec(
         @ValidationRule(value = "self == oldSelf", message = "nodes never changes; make a new node set")
         int nodes,
 
-        @JsonPropertyDescription(
-                "How many pods may use the locks of this node set. This number sets each Redis node's"
-                        + " connection limit. It also sets the memory limit, unless you set one in resources.")
+        @JsonPropertyDescription("How many pods may use the locks of this node set. This number sets each Redis node's"
+                + " connection limit. It also sets the memory limit, unless you set one in resources.")
         @Default("1000")
         @Min(1)
         @Max(100_000)
         int pods,
 
-        @JsonPropertyDescription(
-                "The image of the Redis nodes. Valkey, or Redis 6.2 or later. If you use Redis for the"
-                        + " default node set, named cluster, it must be version 7 or later.")
+        @JsonPropertyDescription("The image of the Redis nodes. Valkey, or Redis 6.2 or later. If you use Redis for the"
+                + " default node set, named cluster, it must be version 7 or later.")
         @Default(QUALIFIED_DEFAULT_IMAGE)
         @Size(min = 1, max = 512)
         String image,
@@ -308,8 +306,7 @@ public record RedisNodeSetSpec(
                     message = "size is an amount of bytes, such as 1Gi")
             String size,
 
-            @JsonPropertyDescription(
-                    "The volume's StorageClass. If absent, the cluster's default applies.")
+            @JsonPropertyDescription("The volume's StorageClass. If absent, the cluster's default applies.")
             @Size(min = 1, max = 253)
             // This rule applies only on creation. The name is immutable, so an existing set with an invalid one could
             // otherwise never be edited again.
@@ -322,15 +319,13 @@ public record RedisNodeSetSpec(
 
     /** The requests and limits of a Redis container, as Kubernetes quantities by resource name. */
     public record Resources(
-            @JsonPropertyDescription(
-                    "The resource requests of each Redis node.")
+            @JsonPropertyDescription("The resource requests of each Redis node.")
             @ValidationRule(
                     value = VALID_QUANTITIES_RULE,
                     message = "write amounts such as 100m for cpu and 128Mi for memory")
             Map<String, String> requests,
 
-            @JsonPropertyDescription(
-                    "The resource limits of each Redis node.")
+            @JsonPropertyDescription("The resource limits of each Redis node.")
             @ValidationRule(
                     value = VALID_QUANTITIES_RULE,
                     message = "write amounts such as 100m for cpu and 128Mi for memory")
@@ -361,16 +356,14 @@ public record RedisNodeSetSpec(
             @JsonPropertyDescription("Tolerations of the Redis pods.") @Size(max = 20)
             List<Toleration> tolerations,
 
-            @JsonPropertyDescription(
-                    "Whether the Redis nodes must run on different Kubernetes nodes. Preferred: the"
-                            + " scheduler tries to separate them, and the operator moves Redis nodes that share a"
-                            + " Kubernetes node. Required: a Redis pod stays Pending until it can have a Kubernetes"
-                            + " node of its own.")
+            @JsonPropertyDescription("Whether the Redis nodes must run on different Kubernetes nodes. Preferred: the"
+                    + " scheduler tries to separate them, and the operator moves Redis nodes that share a"
+                    + " Kubernetes node. Required: a Redis pod stays Pending until it can have a Kubernetes"
+                    + " node of its own.")
             @Default("Preferred")
             Spread spread,
 
-            @JsonPropertyDescription(
-                    "The PriorityClass of the Redis pods. If absent, the cluster's default applies.")
+            @JsonPropertyDescription("The PriorityClass of the Redis pods. If absent, the cluster's default applies.")
             @Size(min = 1, max = 253)
             @Nullable
             String priorityClassName) {
@@ -488,11 +481,10 @@ public record RedisNodeSetSpec(
                     message = "a cluster is listed twice")
             List<String> clusters,
 
-            @JsonPropertyDescription(
-                    "Whether each Redis node keeps all its data through a restart. That requires"
-                            + " appendonly yes, appendfsync always, and a persistent volume. A durable Redis node"
-                            + " votes again at once after a restart. Holdfast can check only appendonly. A set with"
-                            + " storage is always durable if all its Redis nodes are run by Holdfast's operators.")
+            @JsonPropertyDescription("Whether each Redis node keeps all its data through a restart. That requires"
+                    + " appendonly yes, appendfsync always, and a persistent volume. A durable Redis node"
+                    + " votes again at once after a restart. Holdfast can check only appendonly. A set with"
+                    + " storage is always durable if all its Redis nodes are run by Holdfast's operators.")
             @Nullable
             Boolean durable,
 

@@ -70,9 +70,8 @@ public record RedisNodeSetStatus(
             @JsonPropertyDescription("Why the Redis node does not vote.") @Size(max = 32_768) @Nullable
             String reason,
 
-            @JsonPropertyDescription(
-                    "The IP address that sidecars use while DNS does not respond. Absent for external"
-                            + " Redis nodes.")
+            @JsonPropertyDescription("The IP address that sidecars use while DNS does not respond. Absent for external"
+                    + " Redis nodes.")
             @Nullable
             String clusterIP) {
 

@@ -109,7 +109,8 @@ final class LocalCommand {
         try {
             var rows = new ArrayList<PodLockState>();
             for (var lock : cluster.resources().locks()) {
-                rows.add(new PodLockState(pod.name(), lock.name(), pod.api().readLockStateWithoutSideEffects(lock.name(), timeout)));
+                rows.add(new PodLockState(
+                        pod.name(), lock.name(), pod.api().readLockStateWithoutSideEffects(lock.name(), timeout)));
             }
             return rows;
         } catch (IOException _) {

@@ -240,8 +240,8 @@ final class LockDiagnosis {
         }
         int empty = spec.holders() - podsInState(HOLDS).size();
         return spec.holders() > 1 && empty > 0
-                ? needsAttentionVerdict(
-                        empty + (empty == 1 ? " slot" : " slots") + " without a holder; " + describeTopReasonPodsCannotHoldLock())
+                ? needsAttentionVerdict(empty + (empty == 1 ? " slot" : " slots") + " without a holder; "
+                        + describeTopReasonPodsCannotHoldLock())
                 : healthyVerdict("no other pod can take over: "
                         + podsInState(CANNOT).getFirst().why());
     }
@@ -270,7 +270,8 @@ final class LockDiagnosis {
         return needsAttentionVerdict(messagePrefix
                 + (podsInState(CANNOT).isEmpty()
                         ? "the pods that ask send more=false, or their sidecars lack CPU; add pods, or raise the CPU limit"
-                        : describeTopReasonPodsCannotHoldLock() + "; the others send more=false, or their sidecars lack CPU"));
+                        : describeTopReasonPodsCannotHoldLock()
+                                + "; the others send more=false, or their sidecars lack CPU"));
     }
 
     private LockVerdict diagnoseLockWithNoEligiblePod(String messagePrefix) {

@@ -54,7 +54,8 @@ final class AsyncLogWriter {
             droppedEventCount.incrementAndGet();
         } else if (!isWriteWaitSkippedUntilQueueDrains) {
             try {
-                isWriteWaitSkippedUntilQueueDrains = !queuedEvent.written.await(writeWaitTimeout.toMillis(), TimeUnit.MILLISECONDS);
+                isWriteWaitSkippedUntilQueueDrains =
+                        !queuedEvent.written.await(writeWaitTimeout.toMillis(), TimeUnit.MILLISECONDS);
             } catch (InterruptedException _) {
                 Thread.currentThread().interrupt();
             }

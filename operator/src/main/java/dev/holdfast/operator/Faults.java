@@ -61,8 +61,8 @@ final class Faults {
                 .filter(lock -> !lock.isMarkedForDeletion() && !lock.getSpec().suspends())
                 .filter(lock ->
                         !(isWaitingForNodeSet(lock) && unreadySets.contains(nodeSetIdOf(lock, operatorNamespace))))
-                .filter(lock ->
-                        !(LockReconciler.isChangingNodeSetModeOrShardCount(lock) && lock.getStatus().candidates() == 0))
+                .filter(lock -> !(LockReconciler.isChangingNodeSetModeOrShardCount(lock)
+                        && lock.getStatus().candidates() == 0))
                 .map(FaultyResource::of);
     }
 

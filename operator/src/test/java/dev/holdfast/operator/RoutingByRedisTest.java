@@ -134,7 +134,8 @@ class RoutingByRedisTest {
         proxy.closeConnections();
         Redlock silent = engine("web-2");
         Lease unreported = acquire(silent, WEB);
-        await().atMost(AWAIT_TIMEOUT).until(() -> leader.areHolderRoutingCachesCurrent() && !leader.areAllCachesCurrent());
+        await().atMost(AWAIT_TIMEOUT)
+                .until(() -> leader.areHolderRoutingCachesCurrent() && !leader.areAllCachesCurrent());
 
         awaitTraffic(2);
         assertThat(StaleClaimsTest.unreachableFor(silent)).isEmpty();

@@ -179,7 +179,8 @@ final class Claim {
     }
 
     private boolean isReplaced(Voter voter, @Nullable Acknowledgement[] all, Tick now) {
-        return Arrays.stream(all).anyMatch(other -> doesWitnessReportServerReplaced(voterIfUnexpired(other, now), voter));
+        return Arrays.stream(all)
+                .anyMatch(other -> doesWitnessReportServerReplaced(voterIfUnexpired(other, now), voter));
     }
 
     /**
@@ -246,7 +247,9 @@ final class Claim {
     }
 
     private long remainingValidityNanos(@Nullable Acknowledgement of, Tick now) {
-        return of == null ? Long.MIN_VALUE : of.validityNanos() - engine.rules.elapsedNanosOnHoldersFastestClock(of.sentAt(), now);
+        return of == null
+                ? Long.MIN_VALUE
+                : of.validityNanos() - engine.rules.elapsedNanosOnHoldersFastestClock(of.sentAt(), now);
     }
 
     /**

@@ -113,7 +113,9 @@ final class ClaimRegistry {
     /** Extracts the holder name from an id made by {@link #newRequestingWaiterId}; empty for any other id. */
     static Optional<String> holderNameIfRequestingWaiter(String waiterId) {
         int mark = waiterId.indexOf(WAITER_ID_ACTIVE_REQUEST_MARKER);
-        return mark < 0 ? Optional.empty() : Optional.of(waiterId.substring(mark + WAITER_ID_ACTIVE_REQUEST_MARKER.length()));
+        return mark < 0
+                ? Optional.empty()
+                : Optional.of(waiterId.substring(mark + WAITER_ID_ACTIVE_REQUEST_MARKER.length()));
     }
 
     /**

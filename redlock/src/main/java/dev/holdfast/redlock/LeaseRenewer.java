@@ -64,7 +64,8 @@ final class LeaseRenewer {
         this.listener = listener;
         this.lastPeriodicRenewalAt = state.heldSince();
         this.renewalsInFlight = new int[engine.nodeCount()];
-        this.batchedRenewalTask = engine.batcher.newBatchableTask(round -> checkDeadlinesAndRenewIfDue(engine.now(), round));
+        this.batchedRenewalTask =
+                engine.batcher.newBatchableTask(round -> checkDeadlinesAndRenewIfDue(engine.now(), round));
     }
 
     /** Whether the lease has expired, or has too little time left to be continued. */

@@ -250,7 +250,8 @@ final class Membership {
     private void recordMemberOnServers(int nodeIndex, Member member, Sights sights) {
         for (int node = 0; node < nodeStates.size(); node++) {
             Sight sight = sights.probeResultAt(node);
-            if (!sight.generation().isEmpty() && sight.members().memberAt(nodeIndex).turn() < member.turn()) {
+            if (!sight.generation().isEmpty()
+                    && sight.members().memberAt(nodeIndex).turn() < member.turn()) {
                 applyChangeAndProbe(
                         node, new Change.Enter(nodeIndex, sight.members().memberAt(nodeIndex), member));
             }
@@ -312,7 +313,8 @@ final class Membership {
         int confirmedClusterCount = (int) clusters.stream()
                 .filter(cluster -> hasClusterConfirmedSameServers(cluster, sights))
                 .count();
-        return sights.doAllServersAgreeOnMembers() && rules.haveAllClustersConfirmed(confirmedClusterCount, clusters.size());
+        return sights.doAllServersAgreeOnMembers()
+                && rules.haveAllClustersConfirmed(confirmedClusterCount, clusters.size());
     }
 
     private boolean hasClusterConfirmedSameServers(String cluster, Sights sights) {

@@ -123,7 +123,8 @@ final class Quarantine {
     }
 
     private NodeStatus status(TrackedNode node) {
-        return new NodeStatus(engine.address(node.index), node.state, node.statusReason, node.quarantinesEndedByWallClockCount);
+        return new NodeStatus(
+                engine.address(node.index), node.state, node.statusReason, node.quarantinesEndedByWallClockCount);
     }
 
     /** Begins to poll the status of each node, until the engine is closed. */

@@ -47,7 +47,8 @@ final class QuarantineTimer {
      *
      * @param onQuarantinePossiblyOver runs when the quarantine may have ended
      */
-    QuarantineTimer(Engine engine, @Nullable EarlyAdmission earlyQuarantineEndPolicy, Runnable onQuarantinePossiblyOver) {
+    QuarantineTimer(
+            Engine engine, @Nullable EarlyAdmission earlyQuarantineEndPolicy, Runnable onQuarantinePossiblyOver) {
         this.engine = engine;
         this.earlyQuarantineEndPolicy = earlyQuarantineEndPolicy;
         this.onQuarantinePossiblyOver = onQuarantinePossiblyOver;

@@ -305,7 +305,11 @@ final class QueuedWaiter implements LocalWaitQueue.Waiter {
     private void schedulePollWhileUnsubscribed(long handover) {
         int before = rank();
         long interval = Math.min(
-                before * Math.clamp(handover / 2, ATTEMPT_DELAY_PER_QUEUE_RANK_NANOS / 2, ATTEMPT_DELAY_PER_QUEUE_RANK_NANOS),
+                before
+                        * Math.clamp(
+                                handover / 2,
+                                ATTEMPT_DELAY_PER_QUEUE_RANK_NANOS / 2,
+                                ATTEMPT_DELAY_PER_QUEUE_RANK_NANOS),
                 MAX_RANK_DELAY_NANOS);
         unsubscribedPollTimer = engine.schedule(interval, () -> {
             BitSet replied = new BitSet();

@@ -55,7 +55,14 @@ public final class Redlock implements AutoCloseable {
             Duration longestLease,
             Environment environment,
             RedlockObserver observer) {
-        this(nodes, holder, longestLease, environment, observer, SafetyRules.DEFAULT, Membership.SINGLE_CLUSTER_PLACEHOLDER_NAMES);
+        this(
+                nodes,
+                holder,
+                longestLease,
+                environment,
+                observer,
+                SafetyRules.DEFAULT,
+                Membership.SINGLE_CLUSTER_PLACEHOLDER_NAMES);
     }
 
     /**
@@ -111,7 +118,9 @@ public final class Redlock implements AutoCloseable {
         }
         LeaseTiming.of(longestLease, environment.drift());
         this.engine = new Engine(nodes, longestLease, environment, rules, observer::answered);
-        this.cluster = clusters.equals(Membership.SINGLE_CLUSTER_PLACEHOLDER_NAMES) ? Optional.empty() : Optional.of(clusters.getFirst());
+        this.cluster = clusters.equals(Membership.SINGLE_CLUSTER_PLACEHOLDER_NAMES)
+                ? Optional.empty()
+                : Optional.of(clusters.getFirst());
         this.claimRegistry = new ClaimRegistry(engine, holder, cluster.isPresent());
         this.contenderContext = new ContenderContext(engine, claimRegistry, observer);
         this.queueReader = new QueueReader(engine, claimRegistry, contenderContext.standbyPollThrottle);

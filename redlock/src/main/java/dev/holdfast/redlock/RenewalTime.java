@@ -28,7 +28,8 @@ final class RenewalTime {
     static long nextSequenceNumber(long last, long token, long wallMicros) {
         long units = Math.clamp((wallMicros - token) / TIME_UNIT_MICROS, 0, MAX_ENCODABLE_TIME_UNITS);
         return Math.max(
-                last + 1, last - last % SafetyRules.SEQUENCE_GAP_ON_RESUME + MIN_SEQUENCE_NUMBER_THAT_ENCODES_TIME + units);
+                last + 1,
+                last - last % SafetyRules.SEQUENCE_GAP_ON_RESUME + MIN_SEQUENCE_NUMBER_THAT_ENCODES_TIME + units);
     }
 
     /** Returns the wall time in microseconds at which the holder of this token wrote the record. */

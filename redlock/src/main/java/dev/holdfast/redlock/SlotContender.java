@@ -346,8 +346,10 @@ final class SlotContender {
         lastRefusal = refusal;
         // An attempt can fail although the lock looks free, for example if the quorum was too slow. Back off in that
         // case, or the next attempt would follow at once.
-        boolean appearsAcquirable = recordWatch.nanosUntilAcquirable(queuedWaiter.waiterId(), startedAt, engine.now()) == 0;
-        if (refusal instanceof Acquisition.Contended || (refusal instanceof Acquisition.NoQuorum && appearsAcquirable)) {
+        boolean appearsAcquirable =
+                recordWatch.nanosUntilAcquirable(queuedWaiter.waiterId(), startedAt, engine.now()) == 0;
+        if (refusal instanceof Acquisition.Contended
+                || (refusal instanceof Acquisition.NoQuorum && appearsAcquirable)) {
             startBackoff(roundTripNanos);
         } else {
             consecutiveSplitVotes = 0;

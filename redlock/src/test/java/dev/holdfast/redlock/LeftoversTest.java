@@ -146,7 +146,14 @@ class LeftoversTest {
 
     private Request foreignAcquisition() {
         return new Request.Acquire(
-                KEY.name(), "x.1@c", 1, 10_000, 0, Request.Witness.NO_EXPIRY_EVIDENCE, "", new VirtualProcess(nodes).wallMicros());
+                KEY.name(),
+                "x.1@c",
+                1,
+                10_000,
+                0,
+                Request.Witness.NO_EXPIRY_EVIDENCE,
+                "",
+                new VirtualProcess(nodes).wallMicros());
     }
 
     private static Request foreignRelease() {

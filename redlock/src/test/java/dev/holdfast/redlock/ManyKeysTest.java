@@ -84,7 +84,14 @@ class ManyKeysTest {
             for (int slot = 0; slot < 3; slot++) {
                 nodes.server(slot)
                         .write(new Request.Acquire(
-                                key.name(), "x.1@crashed", 1, LEASE.toMillis(), 0, Request.Witness.NO_EXPIRY_EVIDENCE, "", 5));
+                                key.name(),
+                                "x.1@crashed",
+                                1,
+                                LEASE.toMillis(),
+                                0,
+                                Request.Witness.NO_EXPIRY_EVIDENCE,
+                                "",
+                                5));
             }
         }
         Redlock client = nodes.client("a", LEASE);

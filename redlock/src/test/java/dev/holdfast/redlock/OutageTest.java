@@ -60,7 +60,14 @@ class OutageTest {
         for (int slot = 0; slot < 3; slot++) {
             nodes.server(slot)
                     .write(new Request.Acquire(
-                            LOCK.name(), "x.1@crashed", 1, LEASE.toMillis(), 0, Request.Witness.NO_EXPIRY_EVIDENCE, "", 5));
+                            LOCK.name(),
+                            "x.1@crashed",
+                            1,
+                            LEASE.toMillis(),
+                            0,
+                            Request.Witness.NO_EXPIRY_EVIDENCE,
+                            "",
+                            5));
         }
         Redlock client = nodes.client("a", LEASE);
         CompletableFuture<Acquisition> waiting = acquireAsync(client, LOCK, Contender.FOREVER);

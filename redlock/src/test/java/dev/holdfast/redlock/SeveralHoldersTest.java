@@ -69,7 +69,14 @@ class SeveralHoldersTest {
         for (int node = 0; node < 3; node++) {
             nodes.server(node)
                     .write(new Request.Acquire(
-                            THREE.slotName(1), "x.1@crashed", 1, LEASE.toMillis(), 0, Request.Witness.NO_EXPIRY_EVIDENCE, "", 5));
+                            THREE.slotName(1),
+                            "x.1@crashed",
+                            1,
+                            LEASE.toMillis(),
+                            0,
+                            Request.Witness.NO_EXPIRY_EVIDENCE,
+                            "",
+                            5));
         }
         List<CompletableFuture<Acquisition>> asked = askAll(3, Contender.FOREVER);
         assertThat(held(asked)).extracting(Lease::slot).containsExactlyInAnyOrder(0, 2);
@@ -86,7 +93,14 @@ class SeveralHoldersTest {
         for (int node = 0; node < 3; node++) {
             nodes.server(node)
                     .write(new Request.Acquire(
-                            two.slotName(1), "x.1@crashed", 1, LEASE.toMillis(), 0, Request.Witness.NO_EXPIRY_EVIDENCE, "", 5));
+                            two.slotName(1),
+                            "x.1@crashed",
+                            1,
+                            LEASE.toMillis(),
+                            0,
+                            Request.Witness.NO_EXPIRY_EVIDENCE,
+                            "",
+                            5));
         }
         Redlock poller = nodes.client("poller", LEASE);
         for (int second = 0; second <= LEASE.toSeconds(); second++) {

@@ -81,7 +81,9 @@ class SlowNodesTest {
         nodes.server(2).reachable(false);
         askForKeys(1);
         nodes.advance(LEASE.dividedBy(2));
-        nodes.server(1).write(new Request.Acquire(LOCK.name(), "x.1@b", 1, 10_000, 0, Request.Witness.NO_EXPIRY_EVIDENCE, "", 5));
+        nodes.server(1)
+                .write(new Request.Acquire(
+                        LOCK.name(), "x.1@b", 1, 10_000, 0, Request.Witness.NO_EXPIRY_EVIDENCE, "", 5));
         nodes.server(0).onCall(sent::addAll);
 
         CompletableFuture<Acquisition> result = acquireAsync(a, LOCK, Duration.ZERO);
@@ -96,7 +98,9 @@ class SlowNodesTest {
     @Test
     void contendersThatSplitTheVotesDoNotWaitForTheLongTimeoutOfANodeThatHasJustFrozen() {
         nodes.server(2).freezeAfterSlowResponses();
-        nodes.server(1).write(new Request.Acquire(LOCK.name(), "x.1@b", 1, 10_000, 0, Request.Witness.NO_EXPIRY_EVIDENCE, "", 5));
+        nodes.server(1)
+                .write(new Request.Acquire(
+                        LOCK.name(), "x.1@b", 1, 10_000, 0, Request.Witness.NO_EXPIRY_EVIDENCE, "", 5));
         nodes.server(0).onCall(sent::addAll);
 
         acquireAsync(a, LOCK, Duration.ZERO);

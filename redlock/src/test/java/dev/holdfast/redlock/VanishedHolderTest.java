@@ -27,7 +27,14 @@ class VanishedHolderTest {
         for (int slot = 0; slot < 3; slot++) {
             nodes.server(slot)
                     .write(new Request.Acquire(
-                            LOCK.name(), "x.1@crashed", 1, lease.toMillis(), 0, Request.Witness.NO_EXPIRY_EVIDENCE, "", 5));
+                            LOCK.name(),
+                            "x.1@crashed",
+                            1,
+                            lease.toMillis(),
+                            0,
+                            Request.Witness.NO_EXPIRY_EVIDENCE,
+                            "",
+                            5));
         }
     }
 

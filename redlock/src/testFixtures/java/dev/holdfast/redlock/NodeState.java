@@ -101,10 +101,20 @@ final class NodeState {
         }
         long floor = marker == null ? 0 : marker.floor;
         if (at == null) {
-            return new Entry(rules.tokenOfAbsentEntry(greatestToken, floor), "-", LockRecord.FREE_LOCK_ATTEMPT_ID, 0, 0, false, now, 0);
+            return new Entry(
+                    rules.tokenOfAbsentEntry(greatestToken, floor),
+                    "-",
+                    LockRecord.FREE_LOCK_ATTEMPT_ID,
+                    0,
+                    0,
+                    false,
+                    now,
+                    0);
         }
-        if (!at.attempt.equals(LockRecord.FREE_LOCK_ATTEMPT_ID) && rules.hasExpired(now - at.writtenAt, at.leaseMillis)) {
-            at = new Entry(at.token, at.owner, LockRecord.FREE_LOCK_ATTEMPT_ID, 0, 0, at.dirty, at.writtenAt, at.expiresAt);
+        if (!at.attempt.equals(LockRecord.FREE_LOCK_ATTEMPT_ID)
+                && rules.hasExpired(now - at.writtenAt, at.leaseMillis)) {
+            at = new Entry(
+                    at.token, at.owner, LockRecord.FREE_LOCK_ATTEMPT_ID, 0, 0, at.dirty, at.writtenAt, at.expiresAt);
         }
         return at.token < floor
                 ? new Entry(floor, "-", at.attempt, at.operation, at.leaseMillis, at.dirty, at.writtenAt, at.expiresAt)
@@ -344,7 +354,16 @@ final class NodeState {
         String successor =
                 lockRequest.successor().isEmpty() ? "" : newestPlace(lockRequest.lock(), lockRequest.successor(), now);
         if (successor.isEmpty()) {
-            store(lockRequest, at.token, "-", LockRecord.FREE_LOCK_ATTEMPT_ID, 0, 0, dirty, lockRequest.keepMillis(), now);
+            store(
+                    lockRequest,
+                    at.token,
+                    "-",
+                    LockRecord.FREE_LOCK_ATTEMPT_ID,
+                    0,
+                    0,
+                    dirty,
+                    lockRequest.keepMillis(),
+                    now);
         } else {
             String reserved = "~" + successor;
             store(
@@ -408,7 +427,8 @@ final class NodeState {
     void runPauseStep(String lock, String step, long now) {
         Entry at = entry(lock, now);
         Request.OnLock on = new Request.Observe(lock, "", 0);
-        boolean isBarred = at.attempt.equals(LockRecord.KEEP_FOR_PERIOD_ATTEMPT_ID) && at.leaseMillis == PAUSE_MARKER_LEASE_MILLIS;
+        boolean isBarred =
+                at.attempt.equals(LockRecord.KEEP_FOR_PERIOD_ATTEMPT_ID) && at.leaseMillis == PAUSE_MARKER_LEASE_MILLIS;
         if (step.equals("lift")) {
             if (isBarred) {
                 String[] was = (at.owner.equals("-") ? "-,0,0" : at.owner).split(",", -1);
@@ -455,7 +475,9 @@ final class NodeState {
             roster.keySet().removeIf(entry -> entry.startsWith(name));
             roster.put(lockRequest.entry(), now + lockRequest.millis());
             if (isNew) { // The script publishes an empty text. A roster's subscribers read neither.
-                publisher.accept(lockRequest.lock(), new Reply.Observed(new LockRecord(LockRecord.FREE_LOCK_ATTEMPT_ID, 0, 0), 0, 0));
+                publisher.accept(
+                        lockRequest.lock(),
+                        new Reply.Observed(new LockRecord(LockRecord.FREE_LOCK_ATTEMPT_ID, 0, 0), 0, 0));
             }
         }
         Map<String, Long> left = new TreeMap<>(roster);

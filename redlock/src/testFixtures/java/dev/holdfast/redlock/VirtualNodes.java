@@ -192,7 +192,9 @@ public final class VirtualNodes {
                 isBarred &= server.state.isAdmitted();
                 for (String slot : slots) {
                     var entry = server.state.entry(slot, millis);
-                    String step = mayDisplace && !entry.attempt().equals(LockRecord.KEEP_FOR_PERIOD_ATTEMPT_ID) ? entry.attempt() : "bar";
+                    String step = mayDisplace && !entry.attempt().equals(LockRecord.KEEP_FOR_PERIOD_ATTEMPT_ID)
+                            ? entry.attempt()
+                            : "bar";
                     if (entry.attempt().equals(LockRecord.KEEP_FOR_PERIOD_ATTEMPT_ID)
                             && !entry.owner().equals("-")) {
                         long lease = Long.parseLong(

@@ -240,8 +240,8 @@ final class Priority {
      */
     private synchronized void onCheckForWaitingPodResult(Optional<String> waiter) {
         waiter.ifPresent(successor -> currentTermIfAppNeverRequestedLock()
-                .ifPresent(term ->
-                        election.handOver(term.fencingToken(), successor, () -> confirmHandOverOfUnrequestedLock(successor))));
+                .ifPresent(term -> election.handOver(
+                        term.fencingToken(), successor, () -> confirmHandOverOfUnrequestedLock(successor))));
         isCheckForWaitingPodPending = false;
         scheduleCheckForWaitingPod();
     }

@@ -379,7 +379,8 @@ public final class SidecarMain {
     }
 
     private HealthServer createHealthServer() {
-        Optional<String> whyNoLocks = Optional.of(KUBECTL_DEBUG_POD_NO_LOCKS_MESSAGE).filter(_ -> config.isDebugCopy());
+        Optional<String> whyNoLocks =
+                Optional.of(KUBECTL_DEBUG_POD_NO_LOCKS_MESSAGE).filter(_ -> config.isDebugCopy());
         Supplier<Optional<String>> whyNotStart = () -> startPolicy
                 .startupBlockReason(
                         whyNoLocks, () -> startupQuorumGate.startupBlockReason(enginesByNodeSetUid.values()))

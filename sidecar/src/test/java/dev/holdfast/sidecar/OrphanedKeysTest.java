@@ -41,7 +41,10 @@ class OrphanedKeysTest {
             FakeTime time = new FakeTime();
             KeyLeaseRegistry keyLeaseRegistry = new KeyLeaseRegistry(time, Clock.systemUTC(), (_, _) -> {});
             new Mutex(redlock, Lock.named("orders", LEASE), keyLeaseRegistry, LEASE)
-                    .acquire(new Key("k"), new Mutex.AcquireOptions(LEASE, LEASE, true), Caller.IDENTIFIED_BY_LEASE_ID_ONLY)
+                    .acquire(
+                            new Key("k"),
+                            new Mutex.AcquireOptions(LEASE, LEASE, true),
+                            Caller.IDENTIFIED_BY_LEASE_ID_ONLY)
                     .get();
             time.advance(ofSeconds(60));
             OrphanedKeys orphans =

@@ -67,7 +67,8 @@ final class SimulatedPod implements WorkerHost {
         priority.setIdleUntil(Optional.of(IdleUntil.Asked).filter(_ -> sidecar != Sidecar.RELEASED));
         priority.setPriorityFromContainerState(Standing.STARTING);
         process.after(
-                ContainersPhase.MIN_UPTIME_TO_COUNT_AS_STABLE.toNanos(), () -> priority.setPriorityFromContainerState(Standing.WORKS));
+                ContainersPhase.MIN_UPTIME_TO_COUNT_AS_STABLE.toNanos(),
+                () -> priority.setPriorityFromContainerState(Standing.WORKS));
         election.observe(_ -> scheduleUpdateWithin(0));
         election.start();
     }

@@ -182,7 +182,8 @@ public final class Holdfast implements AutoCloseable {
             Map<String, Lease> leases = new LinkedHashMap<>();
             keys.forEach(key -> leases.put(
                     key,
-                    all.newSingleKeyLease(KeyNames.hashIfTooLong(key), KeyNames.fenceName(lock, KeyNames.hashIfTooLong(key)))));
+                    all.newSingleKeyLease(
+                            KeyNames.hashIfTooLong(key), KeyNames.fenceName(lock, KeyNames.hashIfTooLong(key)))));
             all.run(held -> work.run(leases));
         }
         return true;

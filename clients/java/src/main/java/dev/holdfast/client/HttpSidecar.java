@@ -163,7 +163,8 @@ final class HttpSidecar implements Sidecar {
         return acquire(
                 lock,
                 newPostRequest(
-                        lockPath(lock) + "/acquire", "{\"keys\":[" + list + "]," + waitOptionsAsJsonFields(waitOptions) + "}"),
+                        lockPath(lock) + "/acquire",
+                        "{\"keys\":[" + list + "]," + waitOptionsAsJsonFields(waitOptions) + "}"),
                 waitOptions);
     }
 
@@ -183,7 +184,9 @@ final class HttpSidecar implements Sidecar {
             case 200, 201 -> parseHeld(body);
             case 204 -> waitOptions.isCancellation() ? new NotHeld("cancelled", false) : null;
             case 400 ->
-                waitOptions.waitFor().equals(WaitOptions.WAIT_ONLY_IF_HOLDER_IS_OVERDUE) ? new Response.UnsupportedWaitFor() : null;
+                waitOptions.waitFor().equals(WaitOptions.WAIT_ONLY_IF_HOLDER_IS_OVERDUE)
+                        ? new Response.UnsupportedWaitFor()
+                        : null;
             case 409 -> body.has("holder") ? parseNotHeld(body) : new Response.DuplicateRequest();
             default -> null;
         };

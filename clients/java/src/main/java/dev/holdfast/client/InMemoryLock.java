@@ -51,9 +51,10 @@ final class InMemoryLock {
         NotHeld refusal = new NotHeld("another pod holds it", isKeptAfterRelease());
         // Imitate a real sidecar: it refuses a call with a zero wait only when the holder next renews, which takes up
         // to a third of the lease.
-        Duration maxWait = waitOptions.waitFor().equals(WaitOptions.WAIT_UNTIL_HOLDER_RENEWS_OR_VANISHES) && !isKeptAfterRelease()
-                ? LEASE_DURATION.dividedBy(3)
-                : waitOptions.maxWait();
+        Duration maxWait =
+                waitOptions.waitFor().equals(WaitOptions.WAIT_UNTIL_HOLDER_RENEWS_OR_VANISHES) && !isKeptAfterRelease()
+                        ? LEASE_DURATION.dividedBy(3)
+                        : waitOptions.maxWait();
         if (maxWait.isZero()) {
             answer.complete(refusal);
         }

@@ -286,14 +286,16 @@ final class KeyCall {
             throws InterruptedException, ExecutionException {
         Duration period = hasHardTimeout ? PING_INTERVAL_FOR_CALL_WITH_TIMEOUT : PING_TIMEOUT;
         // With a timeout, the first ping is sent early enough to time out when the wait ends.
-        Duration timeWithoutPings =
-                hasHardTimeout ? waitTimeOfNextRequest().minus(PING_TIMEOUT_FOR_CALL_WITH_TIMEOUT) : waitTimeOfNextRequest();
+        Duration timeWithoutPings = hasHardTimeout
+                ? waitTimeOfNextRequest().minus(PING_TIMEOUT_FOR_CALL_WITH_TIMEOUT)
+                : waitTimeOfNextRequest();
         for (Duration time = timeWithoutPings.isNegative() ? period : timeWithoutPings.plus(period);
                 !awaitCompletion(call, time);
                 time = period) {
             CompletableFuture<?> any =
                     CompletableFuture.anyOf(call, sidecar.ping().exceptionally(failure -> false));
-            if (!awaitCompletion(any, hasHardTimeout ? PING_TIMEOUT_FOR_CALL_WITH_TIMEOUT : PING_TIMEOUT) && call.cancel(true)) {
+            if (!awaitCompletion(any, hasHardTimeout ? PING_TIMEOUT_FOR_CALL_WITH_TIMEOUT : PING_TIMEOUT)
+                    && call.cancel(true)) {
                 throw new ExecutionException(new IOException("the sidecar does not respond; see its log"));
             }
             if (hasHardTimeout

@@ -97,8 +97,10 @@ final class KeyQueues {
         return queuesById.compute(id, (same, present) -> {
             KeyQueue queue = present == null ? new KeyQueue(id) : present;
             queue.joinedCallCount++;
-            if (id.kind.initialPermits + queue.borrowedSharedPermits < Math.min(queue.joinedCallCount, id.kind.maxPermits)
-                    && (id.kind == QueueKind.MULTI_KEY || sharedPermitPool.availablePermits() > SHARED_PERMITS_RESERVED_FOR_MULTI_KEY_CALLS)
+            if (id.kind.initialPermits + queue.borrowedSharedPermits
+                            < Math.min(queue.joinedCallCount, id.kind.maxPermits)
+                    && (id.kind == QueueKind.MULTI_KEY
+                            || sharedPermitPool.availablePermits() > SHARED_PERMITS_RESERVED_FOR_MULTI_KEY_CALLS)
                     && sharedPermitPool.tryAcquire()) {
                 queue.borrowedSharedPermits++;
                 queue.permits.release();

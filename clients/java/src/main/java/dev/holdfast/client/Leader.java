@@ -177,7 +177,9 @@ public final class Leader {
                 worker.sleepUnlessWoken(lease.renewalOrPollInterval(worker.pollInterval()));
                 while (lease.isHeld() || (!lease.isClosed() && sidecar.delaysHandOverWhileWorkerPolls(worker))) {
                     worker.sleepUnlessWoken(
-                            tryRenewLeadership(lease, held) ? lease.renewalOrPollInterval(worker.pollInterval()) : POLL_RETRY_DELAY);
+                            tryRenewLeadership(lease, held)
+                                    ? lease.renewalOrPollInterval(worker.pollInterval())
+                                    : POLL_RETRY_DELAY);
                 }
             } catch (InterruptedException e) {
                 // The work has ended.

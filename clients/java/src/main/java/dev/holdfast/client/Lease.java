@@ -583,7 +583,8 @@ public final class Lease implements AutoCloseable {
 
     private String describeExpiry() {
         if (totalProcessStallNanos() > longestGrantedValidity.toNanos() / 4) {
-            return "this process was blocked or paused for at least " + TimeUnit.NANOSECONDS.toMillis(totalProcessStallNanos())
+            return "this process was blocked or paused for at least "
+                    + TimeUnit.NANOSECONDS.toMillis(totalProcessStallNanos())
                     + " ms, so it could not renew the lease; give it more CPU, or shorten its garbage collections";
         }
         // A healthy sidecar responds once per renewal interval. The threshold is longer, half of the validity, because

@@ -109,11 +109,15 @@ final class PodKeyLimiter {
      */
     private synchronized boolean addWaitingKeysAndCheckIfReserveNeeded(int keyCount) {
         heldRequestedOrWaitingKeyCount += keyCount;
-        return heldOrRequestedKeyCount + keyCount > MAX_HELD_OR_REQUESTED_KEYS_PER_POD - KEYS_RESERVED_FOR_PRIORITY_CALLS && heldRequestedOrWaitingKeyCount <= MAX_HELD_OR_REQUESTED_KEYS_PER_POD;
+        return heldOrRequestedKeyCount + keyCount
+                        > MAX_HELD_OR_REQUESTED_KEYS_PER_POD - KEYS_RESERVED_FOR_PRIORITY_CALLS
+                && heldRequestedOrWaitingKeyCount <= MAX_HELD_OR_REQUESTED_KEYS_PER_POD;
     }
 
     private synchronized void enqueue(KeyReservation reservation, boolean hasPriority, boolean needsReservedKeys) {
-        (hasPriority || (needsReservedKeys && heldRequestedOrWaitingKeyCount <= MAX_HELD_OR_REQUESTED_KEYS_PER_POD) ? priorityWaiters : regularWaiters)
+        (hasPriority || (needsReservedKeys && heldRequestedOrWaitingKeyCount <= MAX_HELD_OR_REQUESTED_KEYS_PER_POD)
+                        ? priorityWaiters
+                        : regularWaiters)
                 .add(reservation);
         admitWaiters();
     }
@@ -126,7 +130,8 @@ final class PodKeyLimiter {
     }
 
     private void admitWaiters(Set<KeyReservation> waiting, int limit) {
-        while (!waiting.isEmpty() && heldOrRequestedKeyCount + waiting.iterator().next().keyCount <= limit) {
+        while (!waiting.isEmpty()
+                && heldOrRequestedKeyCount + waiting.iterator().next().keyCount <= limit) {
             KeyReservation first = waiting.iterator().next();
             waiting.remove(first);
             admit(first);

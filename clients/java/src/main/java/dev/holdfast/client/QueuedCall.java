@@ -144,7 +144,9 @@ final class QueuedCall {
                     : acquirePermitsAndSend(kind, keys, wait, waiting);
             return result != null
                     ? result
-                    : makeFinalAttemptAfterQueueTimeout(finalQueue, () -> sendProbingFirstIfManyCallsInFlight(nonWaitingAttempt, nonWaitingAttempt, true));
+                    : makeFinalAttemptAfterQueueTimeout(
+                            finalQueue,
+                            () -> sendProbingFirstIfManyCallsInFlight(nonWaitingAttempt, nonWaitingAttempt, true));
         }
     }
 
@@ -155,7 +157,8 @@ final class QueuedCall {
      *
      * @param isFinalAttempt whether this is a final attempt, for which the refusal of the probe is the result
      */
-    private Result sendProbingFirstIfManyCallsInFlight(AcquireAttempt attempt, AcquireAttempt nonWaitingAttempt, boolean isFinalAttempt)
+    private Result sendProbingFirstIfManyCallsInFlight(
+            AcquireAttempt attempt, AcquireAttempt nonWaitingAttempt, boolean isFinalAttempt)
             throws InterruptedException {
         try {
             if (keyQueues.callsInFlight.incrementAndGet() <= QueueKind.PROBE.initialPermits || callerHoldsOtherKey) {
@@ -243,7 +246,8 @@ final class QueuedCall {
      * Sends one non-waiting request for a call whose wait ended in a queue, or reuses the refusal that another such
      * call has just received. The call cannot simply fail, because only the sidecar knows whether the key is held.
      */
-    private Result makeFinalAttemptAfterQueueTimeout(KeyQueue finalQueue, AcquireAttempt attempt) throws InterruptedException {
+    private Result makeFinalAttemptAfterQueueTimeout(KeyQueue finalQueue, AcquireAttempt attempt)
+            throws InterruptedException {
         long waitEndedAtNanos = clock.nanoTime();
         acquirePermitOrThrow(finalQueue);
         try {

@@ -32,7 +32,8 @@ final class ValidityReaders {
      * @param deadline the lease's deadline, as a reading of {@link System#nanoTime}
      */
     synchronized long registerCurrentThread(long deadline) {
-        long granted = leaseDeadlineWhenWorkEndedNanos.isPresent() && leaseDeadlineWhenWorkEndedNanos.getAsLong() - deadline < 0
+        long granted = leaseDeadlineWhenWorkEndedNanos.isPresent()
+                        && leaseDeadlineWhenWorkEndedNanos.getAsLong() - deadline < 0
                 ? leaseDeadlineWhenWorkEndedNanos.getAsLong()
                 : deadline;
         deadlinesByThread.put(Thread.currentThread(), granted);

@@ -53,7 +53,8 @@ record WorkLogger(Logger log, String name) {
     /** Waits, after a lease was lost, until its work has ended. Logs a warning if the work outlives the validity. */
     void warnIfWorkOutlivesLease(Lease lease, String reason, CompletableFuture<Boolean> ended) {
         long startedAtNanos = System.nanoTime();
-        long remainingMillis = Math.max(lease.remainingValidity().toMillis(), MIN_TIME_TO_STOP_BEFORE_WARNING.toMillis());
+        long remainingMillis =
+                Math.max(lease.remainingValidity().toMillis(), MIN_TIME_TO_STOP_BEFORE_WARNING.toMillis());
         // Read the validity again after each wait, because a hand-over keeps extending it while the work stops.
         while (remainingMillis > 0
                 && !ended.copy()

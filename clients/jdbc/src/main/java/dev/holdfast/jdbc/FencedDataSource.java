@@ -120,7 +120,8 @@ public final class FencedDataSource implements DataSource {
         if (leases.isEmpty()) {
             throw new IllegalArgumentException("guarded work needs at least one lease");
         }
-        storeTokensAndRunFenced(leases.values().stream().map(this::pendingFenceFor).toList(), work);
+        storeTokensAndRunFenced(
+                leases.values().stream().map(this::pendingFenceFor).toList(), work);
     }
 
     private PendingFence pendingFenceFor(Lease lease) {
@@ -131,7 +132,8 @@ public final class FencedDataSource implements DataSource {
      * Runs work with the requested fences added to those of the enclosing {@code run} calls. It stores the new tokens
      * first, and restores the thread's previous fences afterwards.
      */
-    private <E extends Exception> void storeTokensAndRunFenced(List<PendingFence> requested, Work<E> work) throws E, SQLException {
+    private <E extends Exception> void storeTokensAndRunFenced(List<PendingFence> requested, Work<E> work)
+            throws E, SQLException {
         ThreadFences outer = currentThreadFences();
         List<PendingFence> added = requested.stream()
                 .filter(each -> !each.isContainedIn(outer.fences()))

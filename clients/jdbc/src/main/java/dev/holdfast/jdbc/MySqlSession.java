@@ -151,7 +151,9 @@ final class MySqlSession extends FenceSession {
         for (SqlText.ParsedStatement statement : text.statements()) {
             if (!statement.beginsWith(NON_COMMITTING_STATEMENT)
                     || (statement.beginsWith(SET_STATEMENT)
-                            && SETTING_THAT_MAY_COMMIT_OR_ALTER_PARSING.matcher(statement.text()).find())) {
+                            && SETTING_THAT_MAY_COMMIT_OR_ALTER_PARSING
+                                    .matcher(statement.text())
+                                    .find())) {
                 throw implicitCommitError(sql);
             }
         }

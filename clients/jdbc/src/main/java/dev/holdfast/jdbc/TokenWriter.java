@@ -111,7 +111,8 @@ final class TokenWriter {
                     attempts++;
                 } else if (session.isLockTimeout(e) && isHeld.getAsBoolean()) {
                     timeoutCount++;
-                    session.handleRowLockedByPreviousHolder(new Fence(fence.lockName(), stored, fence.table()), timeoutCount, e);
+                    session.handleRowLockedByPreviousHolder(
+                            new Fence(fence.lockName(), stored, fence.table()), timeoutCount, e);
                 } else {
                     throw e;
                 }

@@ -248,7 +248,8 @@ final class TransactionGuard {
             session().requireCanFenceExternallyManagedTransaction();
             isExternalTransactionValidated = true;
         }
-        if (!isTransactionManagedByApplication && (isExternalTransactionKnownWritable || !session().isReadOnlyWithoutWrites())) {
+        if (!isTransactionManagedByApplication
+                && (isExternalTransactionKnownWritable || !session().isReadOnlyWithoutWrites())) {
             isExternalTransactionKnownWritable = true;
             verifyAndLockTokens(transactionFences);
         } else if (!isReplicaLagChecked) {

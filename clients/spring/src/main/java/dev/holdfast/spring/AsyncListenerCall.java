@@ -40,7 +40,9 @@ final class AsyncListenerCall implements Runnable {
      * with the very work that the listener is meant to stop.
      */
     void runHereUnlessExecutorStartsIt() {
-        await(runningOrCancellingThread, submittedAtNanos + TimeUnit.MILLISECONDS.toNanos(MAX_WAIT_FOR_EXECUTOR_TO_START_MILLIS));
+        await(
+                runningOrCancellingThread,
+                submittedAtNanos + TimeUnit.MILLISECONDS.toNanos(MAX_WAIT_FOR_EXECUTOR_TO_START_MILLIS));
         run();
     }
 

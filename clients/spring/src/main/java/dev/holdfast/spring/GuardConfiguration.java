@@ -80,7 +80,8 @@ class GuardConfiguration {
     @Bean
     @Lazy
     LeaderStatus holdfastLeaderStatus(JoinedElections elections, Environment environment) {
-        return new LeaderStatus(elections, StarterProperties.read(environment, StarterProperties.LEADER_LOCK_NAME_PROPERTY));
+        return new LeaderStatus(
+                elections, StarterProperties.read(environment, StarterProperties.LEADER_LOCK_NAME_PROPERTY));
     }
 
     /** Registers the auto-proxy creator, which Spring Boot does not do if {@code spring.aop.auto} is false. */

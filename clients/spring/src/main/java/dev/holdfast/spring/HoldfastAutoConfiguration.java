@@ -111,7 +111,8 @@ public class HoldfastAutoConfiguration {
         @Nullable
         HoldfastLockProvider holdfastLockProvider(
                 @Autowired(required = false) @Nullable Holdfast holdfast, Environment environment) {
-            Optional<String> lock = configuredLockName(holdfast, environment, StarterProperties.SHEDLOCK_LOCK_NAME_PROPERTY);
+            Optional<String> lock =
+                    configuredLockName(holdfast, environment, StarterProperties.SHEDLOCK_LOCK_NAME_PROPERTY);
             return holdfast == null || lock.isEmpty() ? null : new HoldfastLockProvider(holdfast, lock.get());
         }
     }
@@ -140,7 +141,8 @@ public class HoldfastAutoConfiguration {
         @Nullable
         HoldfastLockRegistry holdfastLockRegistry(
                 @Autowired(required = false) @Nullable Holdfast holdfast, Environment environment) {
-            Optional<String> lock = configuredLockName(holdfast, environment, StarterProperties.MUTEX_LOCK_NAME_PROPERTY);
+            Optional<String> lock =
+                    configuredLockName(holdfast, environment, StarterProperties.MUTEX_LOCK_NAME_PROPERTY);
             return holdfast == null || lock.isEmpty() ? null : new HoldfastLockRegistry(holdfast, lock.get());
         }
     }
@@ -158,7 +160,8 @@ public class HoldfastAutoConfiguration {
                 @Autowired(required = false) @Nullable Holdfast holdfast,
                 Environment environment,
                 ApplicationEventPublisher events) {
-            Optional<String> lock = configuredLockName(holdfast, environment, StarterProperties.LEADER_LOCK_NAME_PROPERTY);
+            Optional<String> lock =
+                    configuredLockName(holdfast, environment, StarterProperties.LEADER_LOCK_NAME_PROPERTY);
             return holdfast == null || lock.isEmpty()
                     ? null
                     : new HoldfastLeaderInitiator(holdfast, lock.get(), events);

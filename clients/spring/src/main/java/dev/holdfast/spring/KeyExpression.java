@@ -24,7 +24,8 @@ final class KeyExpression {
      * Matches the default {@code toString} of an object or array, such as {@code com.example.Order@1b6d3586}, anywhere
      * in a key.
      */
-    private static final Pattern DEFAULT_OBJECT_TO_STRING_PATTERN = Pattern.compile("[.\\[][A-Z][\\w$]*+;?@[0-9a-f]{5,8}(?![\\w.-])");
+    private static final Pattern DEFAULT_OBJECT_TO_STRING_PATTERN =
+            Pattern.compile("[.\\[][A-Z][\\w$]*+;?@[0-9a-f]{5,8}(?![\\w.-])");
 
     private final ParameterNameDiscoverer parameterNameDiscoverer = new DefaultParameterNameDiscoverer();
     private final Method method;

@@ -84,12 +84,16 @@ final class LockConfigurationCheck implements SmartInitializingSingleton {
 
     private List<String> leaderLockNames() {
         return withLockFromProperty(
-                List.copyOf(elections.lockNames()), StarterProperties.LEADER_LOCK_NAME_PROPERTY, OptionalLibrary.SPRING_INTEGRATION);
+                List.copyOf(elections.lockNames()),
+                StarterProperties.LEADER_LOCK_NAME_PROPERTY,
+                OptionalLibrary.SPRING_INTEGRATION);
     }
 
     private List<String> mutexLockNames() {
         List<String> locks = withLockFromProperty(
-                guardedMethodRegistry.mutexLockNames(), StarterProperties.MUTEX_LOCK_NAME_PROPERTY, OptionalLibrary.SPRING_INTEGRATION);
+                guardedMethodRegistry.mutexLockNames(),
+                StarterProperties.MUTEX_LOCK_NAME_PROPERTY,
+                OptionalLibrary.SPRING_INTEGRATION);
         locks = withLockFromProperty(locks, StarterProperties.SHEDLOCK_LOCK_NAME_PROPERTY, OptionalLibrary.SHEDLOCK);
         return withLockFromProperty(locks, StarterProperties.SHEDLOCK_MIGRATION_PROPERTY, OptionalLibrary.SHEDLOCK);
     }
@@ -102,7 +106,8 @@ final class LockConfigurationCheck implements SmartInitializingSingleton {
     private List<String> withLockFromProperty(List<String> locks, String property, OptionalLibrary library) {
         List<String> all = new ArrayList<>(locks);
         if (library.isPresent()
-                && StarterProperties.read(environment, StarterProperties.SIDECAR_URL_PROPERTY).isPresent()) {
+                && StarterProperties.read(environment, StarterProperties.SIDECAR_URL_PROPERTY)
+                        .isPresent()) {
             StarterProperties.read(environment, property).ifPresent(all::add);
         }
         return all;

@@ -133,7 +133,8 @@ final class SelfInvocationDetector extends ClassVisitor {
 
         @Override
         public void visitMethodInsn(int opcode, String of, String method, String descriptor, boolean isInterface) {
-            recordIfDescriptorMentionsScannedClass(Type.getReturnType(descriptor).getDescriptor());
+            recordIfDescriptorMentionsScannedClass(
+                    Type.getReturnType(descriptor).getDescriptor());
             if (of.equals(scannedClassInternalName)) {
                 calledGuardedMethods.addAll(guardedMethodsMatching(method, descriptor));
             }

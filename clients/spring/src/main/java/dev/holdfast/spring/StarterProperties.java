@@ -33,7 +33,12 @@ final class StarterProperties {
                         ? Stream.of(listed.getPropertyNames())
                         : Stream.empty())
                 .filter(name -> name.startsWith("holdfast.")
-                        && !List.of(SIDECAR_URL_PROPERTY, LEADER_LOCK_NAME_PROPERTY, MUTEX_LOCK_NAME_PROPERTY, SHEDLOCK_LOCK_NAME_PROPERTY, SHEDLOCK_MIGRATION_PROPERTY)
+                        && !List.of(
+                                        SIDECAR_URL_PROPERTY,
+                                        LEADER_LOCK_NAME_PROPERTY,
+                                        MUTEX_LOCK_NAME_PROPERTY,
+                                        SHEDLOCK_LOCK_NAME_PROPERTY,
+                                        SHEDLOCK_MIGRATION_PROPERTY)
                                 .contains(name))
                 .distinct()
                 .toList();

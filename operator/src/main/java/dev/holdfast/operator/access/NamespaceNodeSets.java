@@ -178,7 +178,10 @@ public final class NamespaceNodeSets {
         NodeSetResolution.Ready ready = NodeSetResolution.ready(
                         redisSnapshot.set, uid, true, redisSnapshot.votes.countVotingNodes(uid))
                 .withQuorumExpectedAt(expectedQuorumTimeBySetUid.get(uid));
-        return loadMonitor.shortage().map(it -> it.addToNodeStatusOfNamespace(ready, namespace)).orElse(ready);
+        return loadMonitor
+                .shortage()
+                .map(it -> it.addToNodeStatusOfNamespace(ready, namespace))
+                .orElse(ready);
     }
 
     /**
@@ -318,7 +321,8 @@ public final class NamespaceNodeSets {
                                 .getMetadata()
                                 .getUid()
                                 .equals(set.getMetadata().getUid()));
-        return refreshVotingNodesPerNamespace(new RedisSnapshot(set, isBootstrapped, secrets, files, NamespaceVotes.UNKNOWN));
+        return refreshVotingNodesPerNamespace(
+                new RedisSnapshot(set, isBootstrapped, secrets, files, NamespaceVotes.UNKNOWN));
     }
 
     /**
@@ -426,16 +430,18 @@ public final class NamespaceNodeSets {
     List<Node> refreshVotingNodesPerNamespace(List<Node> seen, Set<String> ready) {
         return withUserChangeLock(() -> {
             RedisSnapshot known = Objects.requireNonNull(latestSnapshot);
-            RedisSnapshot redisSnapshot =
-                    refreshVotingNodesPerNamespace(new RedisSnapshot(known.set, true, known.secrets, known.files, known.votes));
-            Set<String> missing = redisSnapshot.votes.setUidsWithNonVotingNodes(redisSnapshot.setUidsOfUsersWithPassword());
+            RedisSnapshot redisSnapshot = refreshVotingNodesPerNamespace(
+                    new RedisSnapshot(known.set, true, known.secrets, known.files, known.votes));
+            Set<String> missing =
+                    redisSnapshot.votes.setUidsWithNonVotingNodes(redisSnapshot.setUidsOfUsersWithPassword());
             long now = nanoClock.getAsLong();
             nodeNonVotingSinceNanosBySetUid.keySet().retainAll(missing);
             missing.forEach(uid -> nodeNonVotingSinceNanosBySetUid.putIfAbsent(uid, now));
             Set<String> awaited = new HashSet<>(missing);
             awaited.removeIf(uid -> now - nodeNonVotingSinceNanosBySetUid.getOrDefault(uid, now)
                     >= ROLLING_UPDATE_QUORUM_REJOIN_TIMEOUT.toNanos());
-            return redisSnapshot.votes.markQuarantinedUnlessVotingOnSets(seen, node -> ready.contains(node) ? Set.of() : awaited);
+            return redisSnapshot.votes.markQuarantinedUnlessVotingOnSets(
+                    seen, node -> ready.contains(node) ? Set.of() : awaited);
         });
     }
 

@@ -275,7 +275,8 @@ final class NodeSetSecrets {
      * If an earlier reconciliation generated a password but could not write it to the Secret, returns a copy with that
      * password. No pod can have it yet, so the wait for it to reach the pods starts now.
      */
-    private SidecarPassword withPasswordFromFailedSecretWrite(RedisNodeSet set, SidecarPassword sidecarPassword, Instant now) {
+    private SidecarPassword withPasswordFromFailedSecretWrite(
+            RedisNodeSet set, SidecarPassword sidecarPassword, Instant now) {
         String password = unwrittenPasswordsBySetAndUser
                 .getOrDefault(set.getMetadata().getUid(), Map.of())
                 .getOrDefault(sidecarPassword.user().uid(), "");

@@ -89,7 +89,8 @@ final class PendingLeaseBounds {
         return new LeaseBound(Duration.ZERO, Optional.of(until));
     }
 
-    private boolean haveLeasesOfOlderPodsExpired(String uid, Instant until, List<Pod> activePods, Duration maxLeaseDuration) {
+    private boolean haveLeasesOfOlderPodsExpired(
+            String uid, Instant until, List<Pod> activePods, Duration maxLeaseDuration) {
         if (wallClock.instant().isBefore(until) || hasPodCreatedBefore(activePods.stream(), until)) {
             leaseExpiryWaitsForOlderPods.reset(uid);
             return false;

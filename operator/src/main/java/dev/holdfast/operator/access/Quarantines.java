@@ -202,7 +202,8 @@ public final class Quarantines {
             Duration published =
                     PublishedLockFiles.list(client, namespace).requiredQuarantine(uid, maxLeaseDuration(set));
             return Collections.max(List.of(
-                    published, leaseBoundsStore.read(set).confirmedLeaseBound(uid).orElse(maxLeaseDuration(set))));
+                    published,
+                    leaseBoundsStore.read(set).confirmedLeaseBound(uid).orElse(maxLeaseDuration(set))));
         } finally {
             leaseBoundReadPermits.release();
         }

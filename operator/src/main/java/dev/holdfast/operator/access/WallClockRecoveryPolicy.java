@@ -54,7 +54,8 @@ final class WallClockRecoveryPolicy {
             if (lastDecision == null
                     || now - lastDecision.decidedAtNanos
                             >= Math.min(minTimeSinceDataLoss.toNanos(), maxLeaseDuration.toNanos())) {
-                boolean isAllowed = doClocksAgree(clockOffsets.get()) && tryStoreWallClockQuarantineEndTime(set, maxLeaseDuration);
+                boolean isAllowed =
+                        doClocksAgree(clockOffsets.get()) && tryStoreWallClockQuarantineEndTime(set, maxLeaseDuration);
                 lastDecision = new Decision(nanoClock.getAsLong(), isAllowed);
             }
             return lastDecision.isAllowed;

@@ -102,7 +102,8 @@ final class ClientConnection extends LimitedConnection {
 
     @Override
     public boolean isSubjectToRequestTimeout() {
-        return !isProcessingRequest() && (isReceivingHandshakeOrRequest() || pendingExchange != null || unreadResponseBytes() > 0);
+        return !isProcessingRequest()
+                && (isReceivingHandshakeOrRequest() || pendingExchange != null || unreadResponseBytes() > 0);
     }
 
     @Override

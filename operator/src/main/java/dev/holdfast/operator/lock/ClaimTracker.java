@@ -174,7 +174,8 @@ final class ClaimTracker {
     synchronized boolean forgetOldRenewalsOfUnreportedLeases(long now) {
         return lastRenewalSeenNanosByPod
                 .values()
-                .removeIf(at -> now - at >= maxNanos(MIN_TIME_TO_KEEP_TRAFFIC_AFTER_RENEWAL, latestReports.leaseDuration));
+                .removeIf(at ->
+                        now - at >= maxNanos(MIN_TIME_TO_KEEP_TRAFFIC_AFTER_RENEWAL, latestReports.leaseDuration));
     }
 
     /**

@@ -89,7 +89,8 @@ final class ClaimVerifier extends SimpleInboundEventSource<DistributedLock> {
      *
      * @param slots how many holders or shards the lock has
      */
-    LockHolders dropStaleClaimsAndScheduleRedisCheck(DistributedLock lock, Optional<NodeSetInUse> used, LockHolders pods, int slots) {
+    LockHolders dropStaleClaimsAndScheduleRedisCheck(
+            DistributedLock lock, Optional<NodeSetInUse> used, LockHolders pods, int slots) {
         ResourceID id = ResourceID.fromResource(lock);
         LockHolders rest = applyRedisCheckResultsFromStatus(lock, pods);
         if (used.isEmpty() || pods.livePods().isEmpty() || lock.getSpec().mode() == Mode.Mutex) {
@@ -104,7 +105,8 @@ final class ClaimVerifier extends SimpleInboundEventSource<DistributedLock> {
                     rest.renewingUnreportedHolders(),
                     nanoClock.getAsLong());
         }
-        LockHolders checked = tracker.storeReportsAndDropStaleClaims(rest, lock.getSpec().leaseDuration(), slots);
+        LockHolders checked =
+                tracker.storeReportsAndDropStaleClaims(rest, lock.getSpec().leaseDuration(), slots);
         trackersByLock.put(id, tracker);
         scheduler.start();
         return checked;

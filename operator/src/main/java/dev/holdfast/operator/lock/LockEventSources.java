@@ -143,7 +143,8 @@ final class LockEventSources {
                 .flatMap(holder -> cache
                         .get(new ResourceID(holder.pod(), lock.getMetadata().getNamespace()))
                         .stream())
-                .anyMatch(pod -> LockHolders.reportsNoLiveWorker(lock.getMetadata().getName(), pod));
+                .anyMatch(pod ->
+                        LockHolders.reportsNoLiveWorker(lock.getMetadata().getName(), pod));
     }
 
     private Stream<ResourceID> locksOnKubernetesNode(String kubernetesNode) {

@@ -227,7 +227,8 @@ final class LockReconciliation {
                     degradedCondition(succession, crossClusterStatus));
             dependencies.statusWriter.writeHolders(lock, holders, crossClusterStatus, status);
         } else if (shards != null) {
-            LockHolders owners = checkClaimsAgainstRedis(ShardClaims.of(lock, shards, cachedPods()), shards, unknown, nodeSetCache);
+            LockHolders owners =
+                    checkClaimsAgainstRedis(ShardClaims.of(lock, shards, cachedPods()), shards, unknown, nodeSetCache);
             LockLayout lockLayout = new LockLayout(
                     unknown, shards, Optional.empty(), lock.getSpec().leaseDuration());
             CrossClusterStatus crossClusterStatus =
@@ -297,8 +298,8 @@ final class LockReconciliation {
     /** Returns the reported holders without the claims that Redis has contradicted. */
     private LockHolders checkClaimsAgainstRedis(
             LockHolders reported, int slots, NodeSetResolution nodes, ResourceCache<RedisNodeSet> nodeSetCache) {
-        Optional<NodeSetInUse> used = NodeSetInUse.of(
-                lock, nodes, currentLockFile, reported, nodeSetCache, dependencies.nodeSetSettings);
+        Optional<NodeSetInUse> used =
+                NodeSetInUse.of(lock, nodes, currentLockFile, reported, nodeSetCache, dependencies.nodeSetSettings);
         return dependencies.claimVerifier.dropStaleClaimsAndScheduleRedisCheck(lock, used, reported, slots);
     }
 

@@ -133,7 +133,8 @@ final class NodeSetSelector {
         return SharingRules.checkForMissingSharedSetReference(
                 lock,
                 sets,
-                set -> sharedSets.otherClusterLockDescriptions(set, lock.getMetadata().getName()));
+                set -> sharedSets.otherClusterLockDescriptions(
+                        set, lock.getMetadata().getName()));
     }
 
     /**
@@ -154,7 +155,10 @@ final class NodeSetSelector {
                         .filter(set -> clusterNameIfShared(Optional.of(set)).isPresent())
                         .toList();
         return shared.stream()
-                .flatMap(set -> SharingRules.checkOtherClustersKnowLockUsesOtherNodes(set, sharedSets.publishedLockDescription(set, name)).stream())
+                .flatMap(
+                        set -> SharingRules.checkOtherClustersKnowLockUsesOtherNodes(
+                                set, sharedSets.publishedLockDescription(set, name))
+                                .stream())
                 .<NodeSetResolution>map(waiting -> waiting)
                 .findFirst()
                 .or(() -> SharingRules.checkForMissingSharedSetReference(

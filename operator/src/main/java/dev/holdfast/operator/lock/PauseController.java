@@ -308,7 +308,10 @@ final class PauseController {
         long dueAtNanos = markerRemovalsByLockUid.computeIfAbsent(
                         uid(lock),
                         _ -> new MarkerRemoval(
-                                statusRecordsPauseMarker(lock) ? now : now + LEFTOVER_PAUSE_MARKER_CHECK_DELAY.toNanos(), false))
+                                statusRecordsPauseMarker(lock)
+                                        ? now
+                                        : now + LEFTOVER_PAUSE_MARKER_CHECK_DELAY.toNanos(),
+                                false))
                 .dueAtNanos;
         if (dueAtNanos - now > 0) {
             return Optional.of(Duration.ofNanos(dueAtNanos - now).plus(IMMEDIATE_REQUEUE_DELAY));

@@ -80,7 +80,10 @@ record Routing(
                 || Stream.ofNullable(pod.getSpec().getNodeName()).anyMatch(lostNodes::contains)
                 || isOlderThan(pod.getMetadata().getDeletionTimestamp(), TERMINATION_OVERDUE_AFTER, now)
                 || (isSuperseded.test(pod)
-                        && isOlderThan(claimWithdrawnAt(pods, pod).orElseThrow(), POD_REPORT_TIMEOUT_AFTER_CLAIM_WITHDRAWAL, now));
+                        && isOlderThan(
+                                claimWithdrawnAt(pods, pod).orElseThrow(),
+                                POD_REPORT_TIMEOUT_AFTER_CLAIM_WITHDRAWAL,
+                                now));
 
         List<Pod> withoutTraffic = holders.stream()
                 .filter(pod -> !isReady(pod)
@@ -89,8 +92,9 @@ record Routing(
                 .toList();
         Predicate<Pod> isUnreachable = isLost;
         for (Pod holder : withoutTraffic.stream().filter(renewing::contains).toList()) {
-            Predicate<Pod> isReplacement = pod ->
-                    !holders.contains(pod) && !isLost.test(pod) && wouldStandbyGetTrafficAfterTakeover(spec, pods, pod, holder, now);
+            Predicate<Pod> isReplacement = pod -> !holders.contains(pod)
+                    && !isLost.test(pod)
+                    && wouldStandbyGetTrafficAfterTakeover(spec, pods, pod, holder, now);
             if (pods.livePods().stream().anyMatch(isReplacement)) {
                 isUnreachable = isUnreachable.or(
                         pod -> pod.equals(holder) || !(holders.contains(pod) || isReplacement.test(pod)));
@@ -146,7 +150,8 @@ record Routing(
         return isReady(standby)
                 && spec.idleUntil().equals(Optional.of(IdleUntil.Ready))
                 && readyCondition(holder)
-                        .anyMatch(unready -> isOlderThan(unready.getLastTransitionTime(), MAX_UNREADY_TIME_BEFORE_SUSPECTING_NODE, now));
+                        .anyMatch(unready -> isOlderThan(
+                                unready.getLastTransitionTime(), MAX_UNREADY_TIME_BEFORE_SUSPECTING_NODE, now));
     }
 
     /**

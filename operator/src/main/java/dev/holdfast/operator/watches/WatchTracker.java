@@ -146,7 +146,9 @@ public final class WatchTracker {
             log.atWarn()
                     .addKeyValue("paths", String.join(",", paths))
                     .log("these watches do not respond, so this replica "
-                            + (areHolderRoutingWatchesCurrent() ? "only shows and routes to the holders" : "changes nothing")
+                            + (areHolderRoutingWatchesCurrent()
+                                    ? "only shows and routes to the holders"
+                                    : "changes nothing")
                             + "; check the API server's log, and the operator's rights");
         }
         lastLoggedStalePaths = paths;

@@ -95,7 +95,8 @@ final class AutoCpuRequest {
         long old = present.orElseThrow();
         PodLevelResources budget = new PodLevelResources(pod.getSpec(), CPU);
         long maxRequest = Math.min(
-                old + budget.remainingRequestBudgetForSidecars(), CPU.limitIn(sidecar.getResources()).orElse(MAX_REQUEST_MILLICORES));
+                old + budget.remainingRequestBudgetForSidecars(),
+                CPU.limitIn(sidecar.getResources()).orElse(MAX_REQUEST_MILLICORES));
         long request = Math.min(maxRequest, computeRequest(pod.getSpec(), old, lockMillicores));
         if (request <= old) {
             return List.of();

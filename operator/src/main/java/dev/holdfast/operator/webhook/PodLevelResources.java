@@ -36,7 +36,8 @@ record PodLevelResources(PodSpec pod, ComputeResource resource) {
      */
     Optional<PatchOperation> requestIncreasePatch(long sidecarIncrease, long waitContainerRequest) {
         long present = effectiveContainerRequest();
-        long more = Math.min(remainingRequestBudgetForSidecars(), sidecarIncrease + Math.max(0, waitContainerRequest - present));
+        long more = Math.min(
+                remainingRequestBudgetForSidecars(), sidecarIncrease + Math.max(0, waitContainerRequest - present));
         return isRequestDefaulted() && more > 0
                 ? Optional.of(new PatchOperation(
                         "/spec/resources/requests/" + resource.resourceName, resource.format(present + more)))

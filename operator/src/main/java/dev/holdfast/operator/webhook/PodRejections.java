@@ -41,7 +41,8 @@ final class PodRejections {
      * The owner kinds for which a rejection message suggests {@code kubectl rollout restart}. Their controllers back
      * off after each rejected pod, but retry at once after that command.
      */
-    private static final List<String> OWNER_KINDS_SUPPORTING_ROLLOUT_RESTART = List.of("ReplicaSet", "StatefulSet", "DaemonSet");
+    private static final List<String> OWNER_KINDS_SUPPORTING_ROLLOUT_RESTART =
+            List.of("ReplicaSet", "StatefulSet", "DaemonSet");
 
     private PodRejections() {}
 

@@ -133,7 +133,8 @@ final class SidecarResources {
                 .or(() -> resource.requestIn(chartResources)
                         .or(() -> limitFromAnnotation.map(AnnotatedAmount::amount))
                         .or(() -> limitRangeConstraints.maxRatioThousandths().map(_ -> resource.fallbackLimit))
-                        .map(amount -> Math.min(amount, new PodLevelResources(pod, resource).remainingRequestBudgetForSidecars())));
+                        .map(amount -> Math.min(
+                                amount, new PodLevelResources(pod, resource).remainingRequestBudgetForSidecars())));
         if (wanted.isEmpty()) {
             return;
         }

@@ -177,7 +177,8 @@ final class StopOnLoss {
         }
         String otherwise = gracePeriodSeconds() > MIN_TERMINATION_GRACE_SECONDS
                 ? ", or lower the pod's terminationGracePeriodSeconds from " + gracePeriodSeconds() + " (with "
-                        + MIN_TERMINATION_GRACE_SECONDS + ", " + 2 * maxSecondsToStopContainers(MIN_TERMINATION_GRACE_SECONDS)
+                        + MIN_TERMINATION_GRACE_SECONDS + ", "
+                        + 2 * maxSecondsToStopContainers(MIN_TERMINATION_GRACE_SECONDS)
                         + "s is enough)"
                 : "";
         return Optional.of("the kubelet needs up to " + maxSecondsToStopContainers() + "s to end this pod, and lock \""

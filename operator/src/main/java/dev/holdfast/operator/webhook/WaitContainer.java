@@ -70,7 +70,9 @@ final class WaitContainer {
      * it started the sidecar.
      */
     static Container withStartGateAnnotationAsEnvVar(Container sidecar) {
-        return new ContainerBuilder(sidecar).addToEnv(envVarFromStartGateAnnotation()).build();
+        return new ContainerBuilder(sidecar)
+                .addToEnv(envVarFromStartGateAnnotation())
+                .build();
     }
 
     /**

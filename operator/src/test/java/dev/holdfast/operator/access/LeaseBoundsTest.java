@@ -77,7 +77,8 @@ class LeaseBoundsTest {
                     .isGreaterThanOrEqualTo(needed);
             for (int uid = 0; uid < 6; uid++) {
                 assertThat(after.confirmedLeaseBound("u" + uid).orElse(LONGEST))
-                        .isGreaterThanOrEqualTo(before.confirmedLeaseBound("u" + uid).orElse(LONGEST));
+                        .isGreaterThanOrEqualTo(
+                                before.confirmedLeaseBound("u" + uid).orElse(LONGEST));
             }
         }
     }

@@ -22,7 +22,8 @@ class ReleasedReportsTest {
         LockHolders pods = LockHolders.of("web", List.of(pod("stale-claim")));
 
         assertThat(pods.leases()).hasSize(1);
-        assertThat(ClaimVerifier.applyRedisCheckResultsFromStatus(lock, pods).leases()).isEmpty();
+        assertThat(ClaimVerifier.applyRedisCheckResultsFromStatus(lock, pods).leases())
+                .isEmpty();
     }
 
     @Test

@@ -26,7 +26,8 @@ class SidecarCompatibilityTest {
                 .isEqualTo(SidecarCompatibility.ANY_VERSION);
         assertThat(SidecarCompatibility.ANY_VERSION.updatedForCurrentSidecars(NEW, pod("mirror.example/sidecar:2", 0)))
                 .isEqualTo(REQUIRED);
-        assertThat(REQUIRED.updatedForCurrentSidecars("sidecar:3", pod(NEW, 137))).isEqualTo(REQUIRED);
+        assertThat(REQUIRED.updatedForCurrentSidecars("sidecar:3", pod(NEW, 137)))
+                .isEqualTo(REQUIRED);
     }
 
     @Test

@@ -194,7 +194,8 @@ final class SimulatedReconciler {
             return;
         }
         syncedVersion = caches.podsVersion;
-        LockHolders holders = ClaimVerifier.applyRedisCheckResultsFromStatus(caches.lock, LockHolders.of(LOCK, caches.pods));
+        LockHolders holders =
+                ClaimVerifier.applyRedisCheckResultsFromStatus(caches.lock, LockHolders.of(LOCK, caches.pods));
         writes.withdrawClaims(holders);
         if (!holders.leases().isEmpty()) {
             Routing routing = Routing.decide(

@@ -255,7 +255,9 @@ class ElectionState {
         for (SavedLeases.Entry entry : redlock.saved()) {
             Optional<Term.SavedTerm> savedTermState =
                     entry.lock().equals(lock.name()) ? Term.SavedTerm.parse(entry.note()) : Optional.empty();
-            if (savedTermState.isPresent() && (savedTermState.get().shardCount() == 0 || savedTermState.get().shardCount() == shardCount)) {
+            if (savedTermState.isPresent()
+                    && (savedTermState.get().shardCount() == 0
+                            || savedTermState.get().shardCount() == shardCount)) {
                 ResumeListener listener = new ResumeListener(savedTermState.get());
                 resumeResult = Optional.of(listener.isResumed);
                 redlock.resume(lock, entry.slot(), listener).start();
@@ -570,8 +572,8 @@ class ElectionState {
     }
 
     void onListenersFinished(Term term) {
-        boolean mayStillWork =
-                (isApplicationSupervised || wasSupervisedAtTermEnd) && gracefullyStoppedTermToken != term.lease.fencingToken();
+        boolean mayStillWork = (isApplicationSupervised || wasSupervisedAtTermEnd)
+                && gracefullyStoppedTermToken != term.lease.fencingToken();
         submitWhenDoneOrTimedOut(
                 term.lease.release(term.successor(), mayStillWork ? Departure.VANISHED : term.releaseKind()),
                 () -> onReleaseFinished(term));

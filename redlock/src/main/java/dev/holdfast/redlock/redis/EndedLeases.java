@@ -48,8 +48,9 @@ public final class EndedLeases {
                 set,
                 resolver,
                 (_, connection) -> {
-                    CommandArguments command =
-                            new CommandArguments(Command.EVAL).add(ENDED_LEASES_SCRIPT).add(tokens.size());
+                    CommandArguments command = new CommandArguments(Command.EVAL)
+                            .add(ENDED_LEASES_SCRIPT)
+                            .add(tokens.size());
                     tokens.keySet().forEach(slot -> command.add(set.keys().entryKey(NodeKeys.slotName(lock, slot))));
                     command.add('@' + holder).add(hasVanished ? 1 : 0);
                     tokens.values().forEach(token -> command.add(Scripts.formatToken(token)));

@@ -99,8 +99,9 @@ public final class KeptKeys {
             List<List<?>> entries =
                     step.stream().skip(1).<List<?>>map(entry -> (List<?>) entry).toList();
             if (!entries.isEmpty()) {
-                CommandArguments write =
-                        new CommandArguments(Command.EVAL).add(KEEP_FOR_ENTRIES_SCRIPT).add(entries.size());
+                CommandArguments write = new CommandArguments(Command.EVAL)
+                        .add(KEEP_FOR_ENTRIES_SCRIPT)
+                        .add(entries.size());
                 entries.forEach(entry -> write.add(entry.getFirst()));
                 entries.forEach(entry -> write.add(entry.get(1)).add(Replies.stringAt(entry, 2)));
                 target.call(write);

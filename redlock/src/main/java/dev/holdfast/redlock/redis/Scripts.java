@@ -122,7 +122,8 @@ final class Scripts {
             case Request.Status(var nonce) ->
                 appendScriptNameIfExternal(
                         Script.STATUS,
-                        encodeStatusOrAdmissionRequest(Script.STATUS, sendSource).add(nonce));
+                        encodeStatusOrAdmissionRequest(Script.STATUS, sendSource)
+                                .add(nonce));
             case Request.Readmit(var generation, var maxToken) ->
                 appendScriptNameIfExternal(
                         Script.READMIT,
@@ -171,7 +172,9 @@ final class Scripts {
                         .add(toText(inherited))
                         .add("admit");
             case Change.Expel(var generation) ->
-                encodeStatusOrAdmissionRequest(Script.STATUS, sendSource).add(generation).add("expel");
+                encodeStatusOrAdmissionRequest(Script.STATUS, sendSource)
+                        .add(generation)
+                        .add("expel");
         };
     }
 

@@ -118,7 +118,11 @@ public abstract class ConnectionLimiter<C extends LimitedConnection> implements 
         connection.installInPipeline(() -> onConnectionChanged(connection));
         if (!isIdleTimeoutTimerRunning) {
             isIdleTimeoutTimerRunning = true;
-            vertx.setPeriodic(limits.idleTimeout().dividedBy(PERIODIC_CHECKS_UNTIL_TIMEOUT).toMillis(), _ -> checkIdleTimeouts());
+            vertx.setPeriodic(
+                    limits.idleTimeout()
+                            .dividedBy(PERIODIC_CHECKS_UNTIL_TIMEOUT)
+                            .toMillis(),
+                    _ -> checkIdleTimeouts());
         }
         Channel listener = connection.channel().parent();
         if (listener.pipeline().get(AcceptThrottle.class) == null) {
@@ -127,8 +131,9 @@ public abstract class ConnectionLimiter<C extends LimitedConnection> implements 
         onConnectionChanged(connection);
         if (openConnections.size() > limits.maxConnections()) {
             // The list is never empty, because the new connection is not busy.
-            evictConnection(
-                    openConnections.values().stream().filter(it -> !it.isProcessingRequest()).toList());
+            evictConnection(openConnections.values().stream()
+                    .filter(it -> !it.isProcessingRequest())
+                    .toList());
         }
     }
 
@@ -139,7 +144,10 @@ public abstract class ConnectionLimiter<C extends LimitedConnection> implements 
         } else if (!isRequestTimeoutTimerRunning && connection.isSubjectToRequestTimeout()) {
             isRequestTimeoutTimerRunning = true;
             vertx.setPeriodic(
-                    limits.requestTimeout().dividedBy(PERIODIC_CHECKS_UNTIL_TIMEOUT).toMillis(), this::checkRequestTimeouts);
+                    limits.requestTimeout()
+                            .dividedBy(PERIODIC_CHECKS_UNTIL_TIMEOUT)
+                            .toMillis(),
+                    this::checkRequestTimeouts);
         }
         // Guard against re-entry: rejecting a request writes a response, which calls this method again.
         if (updateBufferedBytes(connection) > 0
@@ -191,7 +199,8 @@ public abstract class ConnectionLimiter<C extends LimitedConnection> implements 
 
     private void checkIdleTimeouts() {
         List.copyOf(openConnections.values()).stream()
-                .filter(it -> !it.isProcessingRequest() && it.elapsedIdleTimeoutChecks++ >= PERIODIC_CHECKS_UNTIL_TIMEOUT)
+                .filter(it ->
+                        !it.isProcessingRequest() && it.elapsedIdleTimeoutChecks++ >= PERIODIC_CHECKS_UNTIL_TIMEOUT)
                 .forEach(this::closeOnTimeout);
     }
 

@@ -28,7 +28,8 @@ final class ElectionEventDispatcher {
         election.addListener(event -> {
             switch (event) {
                 case ElectionEvent.AtRisk _ -> isLeaseAtRiskOfExpiry = true;
-                case ElectionEvent.Recovered _, ElectionEvent.Acquired _, ElectionEvent.Lost _ -> isLeaseAtRiskOfExpiry = false;
+                case ElectionEvent.Recovered _, ElectionEvent.Acquired _, ElectionEvent.Lost _ ->
+                    isLeaseAtRiskOfExpiry = false;
                 default -> {}
             }
             return CompletableFuture.allOf(listeners.stream()

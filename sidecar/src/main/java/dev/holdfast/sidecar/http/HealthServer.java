@@ -122,7 +122,9 @@ public final class HealthServer {
 
     private void respondToStartupProbe(Call call) {
         boolean mayStart = mayApplicationStart()
-                && stopOnLossGuard.map(StopOnLossGuard::tryGrantValidityForContainerStart).orElse(true);
+                && stopOnLossGuard
+                        .map(StopOnLossGuard::tryGrantValidityForContainerStart)
+                        .orElse(true);
         if (mayStart) { // Grant validity, because the application starts now and relies on its locks.
             locksRequiredForStart.forEach(lock -> lock.election().promise());
         }

@@ -231,7 +231,9 @@ final class LeaderRoutes {
             // Register a no-op listener, which signals that the application watches the lock. In a pod that runs only
             // while it holds the lock (WhenHeld), a requested hand-over waits for that signal.
             lock.eventDispatcher().listen(call, () -> {});
-            lock.workers().serveDedicatedWorkerEventStream(call, call.workerHeaders().get().id());
+            lock.workers()
+                    .serveDedicatedWorkerEventStream(
+                            call, call.workerHeaders().get().id());
         } else if (call.tryReserveWaitingCallCapacity()) {
             lock.workers().recordRequestWithoutWorkerId(call);
             EventStream stream = new EventStream(call, new LeaderEventSource(lock));

@@ -236,7 +236,9 @@ final class LockWorkers implements WorkerHost {
                 .filter(worker -> workerCoordinator.isTermWantedByOtherWorker(worker.id()))
                 .isPresent();
         return othersWait
-                ? Optional.of(min(requested.orElse(MAX_STAND_DOWN_IF_SIBLING_WORKER_WAITS), MAX_STAND_DOWN_IF_SIBLING_WORKER_WAITS))
+                ? Optional.of(min(
+                        requested.orElse(MAX_STAND_DOWN_IF_SIBLING_WORKER_WAITS),
+                        MAX_STAND_DOWN_IF_SIBLING_WORKER_WAITS))
                 : requested;
     }
 
@@ -347,8 +349,8 @@ final class LockWorkers implements WorkerHost {
             return; // With overloaded Redis nodes, the previous check may still be in flight.
         }
         isStandbyCheckInFlight = true;
-        boolean needsUnstarvedStandby =
-                isCpuStarved.getAsBoolean() && standbyChecksWhileCpuStarved++ < MAX_CHECKS_BEFORE_USING_CPU_STARVED_STANDBY;
+        boolean needsUnstarvedStandby = isCpuStarved.getAsBoolean()
+                && standbyChecksWhileCpuStarved++ < MAX_CHECKS_BEFORE_USING_CPU_STARVED_STANDBY;
         firstElection
                 .isBetterWaiting(needsUnstarvedStandby ? Standing.DEGRADED : Standing.FAILING)
                 .thenAccept(isWaiting -> runLater(() -> {

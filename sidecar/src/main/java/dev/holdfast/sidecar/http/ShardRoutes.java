@@ -68,7 +68,9 @@ final class ShardRoutes {
     static void handleEvents(Call call, ShardState lock) {
         RequestParams.parseQuery(call);
         if (call.workerHeaders().isPresent()) {
-            lock.workers().serveDedicatedWorkerEventStream(call, call.workerHeaders().get().id());
+            lock.workers()
+                    .serveDedicatedWorkerEventStream(
+                            call, call.workerHeaders().get().id());
         } else if (call.tryReserveWaitingCallCapacity()) {
             lock.pollIntervalTracker().markAppCanReleaseShardsBeforeExpiry();
             EventStream stream = new EventStream(call, new ShardEventSource(lock));

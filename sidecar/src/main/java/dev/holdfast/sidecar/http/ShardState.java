@@ -115,8 +115,9 @@ final class ShardState {
         WorkerHeaders worker = call.workerHeaders().get();
         WorkerCoordinator.PollResponse polled = workers.coordinator()
                 .poll(new WorkerCoordinator.PollRequest(worker.id(), worker.fencingTokens(), wantsMore, false));
-        boolean waitsToRejoin =
-                wantsMore && workers.hasPodResignedFromShardsLock() && POLL_INTERVAL_AFTER_RESIGNING.compareTo(polled.pollAfter()) < 0;
+        boolean waitsToRejoin = wantsMore
+                && workers.hasPodResignedFromShardsLock()
+                && POLL_INTERVAL_AFTER_RESIGNING.compareTo(polled.pollAfter()) < 0;
         return LockState.addTimingFields(
                 render(election -> LockWorkers.leadershipForWorker(election, polled.validityByTerm()), true, tryFinish),
                 shards.elections().getFirst(),

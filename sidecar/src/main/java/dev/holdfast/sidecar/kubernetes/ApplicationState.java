@@ -44,7 +44,8 @@ record ApplicationState(boolean hasStoppedForGood, boolean isDown, boolean isInC
         boolean isDown = !containers.isEmpty() && containers.stream().allMatch(ApplicationState::isDown);
         boolean isInCrashLoopBackOff =
                 isDown && containers.stream().anyMatch(state -> "CrashLoopBackOff".equals(waitingReason(state)));
-        return new ApplicationState(hasTerminated || isWithinTerminationGracePeriod(pod, date), isDown, isInCrashLoopBackOff);
+        return new ApplicationState(
+                hasTerminated || isWithinTerminationGracePeriod(pod, date), isDown, isInCrashLoopBackOff);
     }
 
     static boolean isDown(JsonObject state) {

@@ -64,7 +64,8 @@ record PodCondition(
             when election.isSuspended() -> CandidateReport.suspended();
             case Leadership.Following(var holder)
             when election.mayLead() -> CandidateReport.campaigning(holder.map(Holder::pod));
-            case Leadership.Following(var holder) -> ineligibleCandidateReport(election).watching(holder.map(Holder::pod));
+            case Leadership.Following(var holder) ->
+                ineligibleCandidateReport(election).watching(holder.map(Holder::pod));
             case Leadership.NoQuorum _ -> noQuorumReport(election);
             case Leadership.Starting _ -> CandidateReport.starting();
             case Leadership.Stopping _ -> CandidateReport.stopping();

@@ -90,7 +90,8 @@ public final class PodConditions implements OwnPod {
      * The application state that is assumed during an API server outage. It says that the application is running,
      * because otherwise all pods might count as down, and none would lead.
      */
-    private static final ApplicationState APP_STATE_ASSUMED_DURING_API_SERVER_OUTAGE = new ApplicationState(false, false, false);
+    private static final ApplicationState APP_STATE_ASSUMED_DURING_API_SERVER_OUTAGE =
+            new ApplicationState(false, false, false);
 
     private static final Logger log = LoggerFactory.getLogger("kubernetes");
 
@@ -448,7 +449,8 @@ public final class PodConditions implements OwnPod {
         switch (result) {
             case PatchResult.Patched(var applicationState, var pod) -> {
                 if (Objects.equals(
-                        unappliedStartAllowedAnnotationValue, request.annotations.getString(PodContract.MAY_START_ANNOTATION))) {
+                        unappliedStartAllowedAnnotationValue,
+                        request.annotations.getString(PodContract.MAY_START_ANNOTATION))) {
                     unappliedStartAllowedAnnotationValue = null;
                 }
                 readers.onResponse(pod);

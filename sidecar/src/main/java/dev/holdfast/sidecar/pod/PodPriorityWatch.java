@@ -102,7 +102,8 @@ final class PodPriorityWatch implements PodWatch {
         if (firstRequestAt == null) {
             firstRequestAt = now;
         }
-        hasContainerRecentlyFailed &= now.leastSince(firstRequestAt) < ContainersPhase.MIN_UPTIME_TO_COUNT_AS_STABLE.toNanos();
+        hasContainerRecentlyFailed &=
+                now.leastSince(firstRequestAt) < ContainersPhase.MIN_UPTIME_TO_COUNT_AS_STABLE.toNanos();
         if (containerState == ContainersPhase.FAILING) {
             containerState = ContainersPhase.JUST_STARTED;
             podReadDelay = INITIAL_POD_READ_DELAY;

@@ -141,7 +141,10 @@ public final class PodTerminationWatch {
                 && view.canSidecarImageResumeLeases();
         Duration timeFromPreStopToKill = switch (terminationState) {
             case TerminationState.Terminating(var grace, var mayOverrun) ->
-                grace.plus(mayOverrun ? EXTRA_VALIDITY_FOR_PRE_STOP_OVERRUN : MAX_KILL_DELAY_AFTER_GRACE_PERIOD_OR_SIGTERM);
+                grace.plus(
+                        mayOverrun
+                                ? EXTRA_VALIDITY_FOR_PRE_STOP_OVERRUN
+                                : MAX_KILL_DELAY_AFTER_GRACE_PERIOD_OR_SIGTERM);
             case TerminationState.ForceDeleted _ -> MIN_GRACE_PERIOD.plus(MAX_KILL_DELAY_AFTER_GRACE_PERIOD_OR_SIGTERM);
             case TerminationState.NotTerminating _, TerminationState.EvictionPending _ -> null;
         };
@@ -212,7 +215,9 @@ public final class PodTerminationWatch {
         return switch (terminationState()) {
             case TerminationState.NotTerminating _ -> Duration.ZERO;
             case TerminationState.Terminating(var _, var mayOverrun) ->
-                mayOverrun && worksWithoutPolling ? MAX_KILL_DELAY_AFTER_PRE_STOP_OVERRUN : MAX_KILL_DELAY_AFTER_GRACE_PERIOD_OR_SIGTERM;
+                mayOverrun && worksWithoutPolling
+                        ? MAX_KILL_DELAY_AFTER_PRE_STOP_OVERRUN
+                        : MAX_KILL_DELAY_AFTER_GRACE_PERIOD_OR_SIGTERM;
             case TerminationState.EvictionPending _ -> MAX_KILL_DELAY_AFTER_GRACE_PERIOD_OR_SIGTERM;
             case TerminationState.ForceDeleted _ -> MAX_KILL_DELAY_AFTER_FORCE_DELETE;
         };

@@ -63,7 +63,10 @@ public final class ReadinessWatch {
                 && scheduledPodRereadCount < MAX_SCHEDULED_POD_REREADS
                 && wouldReadinessRaisePriority.getAsBoolean()) {
             podReadTimer = environment.after(
-                    POD_READ_DELAY_INCREMENT.multipliedBy(++scheduledPodRereadCount).toNanos(), pod::read);
+                    POD_READ_DELAY_INCREMENT
+                            .multipliedBy(++scheduledPodRereadCount)
+                            .toNanos(),
+                    pod::read);
         }
     }
 }

@@ -82,7 +82,9 @@ final class AnonymousRequestTracker {
         if (demand(now) == Demand.STEADY) {
             return openRequests > 0 ? TermAssignment.NEVER : lastRequestEndNanos + MAX_REQUEST_GAP_NANOS;
         }
-        return openRequests > 0 ? requestsOpenSinceNanos + MIN_REQUEST_SPAN_FOR_STEADY_DEMAND_NANOS : TermAssignment.NEVER;
+        return openRequests > 0
+                ? requestsOpenSinceNanos + MIN_REQUEST_SPAN_FOR_STEADY_DEMAND_NANOS
+                : TermAssignment.NEVER;
     }
 
     private boolean hasSeriesEnded(long now) {

@@ -26,7 +26,8 @@ final class ShardBackOff {
      * How long this pod declines shards after a repeated failure, even if the other pods decline them too. This gives
      * another pod that failed earlier time to poll and accept shards again.
      */
-    private static final long MIN_SHARD_REFUSAL_AFTER_REPEAT_FAILURE_NANOS = Duration.ofSeconds(5).toNanos();
+    private static final long MIN_SHARD_REFUSAL_AFTER_REPEAT_FAILURE_NANOS =
+            Duration.ofSeconds(5).toNanos();
 
     /**
      * How long before this pod's failure another pod must have joined the shard roster to rule out a general outage.
@@ -174,8 +175,9 @@ final class ShardBackOff {
                 && !host.hasOtherHealthyPodInShardRoster(
                         Duration.ofNanos(now - lastFailure + MIN_PEER_ROSTER_AGE_TO_RULE_OUT_OUTAGE_NANOS));
         return (isOutage && repeated.stream().allMatch(failure -> now >= failure.clientRetryAtNanos()))
-                || !host.hasOtherPodInShardRoster(
-                        repeated.stream().allMatch(failure -> now - failure.failedAtNanos >= MIN_SHARD_REFUSAL_AFTER_REPEAT_FAILURE_NANOS));
+                || !host.hasOtherPodInShardRoster(repeated.stream()
+                        .allMatch(failure ->
+                                now - failure.failedAtNanos >= MIN_SHARD_REFUSAL_AFTER_REPEAT_FAILURE_NANOS));
     }
 
     private Stream<Failure> recentFailures() {

@@ -12,7 +12,8 @@ import java.time.Duration;
 final class WhenHeldAssignmentPolicy implements AssignmentPolicy {
 
     /** Added to a poll delay, because a response rounds it down to whole milliseconds. */
-    private static final long POLL_DELAY_ROUNDING_MARGIN_NANOS = Duration.ofMillis(1).toNanos();
+    private static final long POLL_DELAY_ROUNDING_MARGIN_NANOS =
+            Duration.ofMillis(1).toNanos();
 
     @Override
     public boolean mayContinueTermAfterValidityEnded(

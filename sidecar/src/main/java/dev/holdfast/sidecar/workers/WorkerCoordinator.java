@@ -295,8 +295,8 @@ public class WorkerCoordinator {
 
     /** Assigns the term to the polling worker and returns its validity. Returns zero if the term has none left. */
     Duration grantValidity(TermAssignment assignment, PollRequest pollRequest) {
-        boolean isStopping =
-                assignment.originalHandOverDeadlineNanos != NEVER && isFencingTokenListedInPoll(assignment, pollRequest);
+        boolean isStopping = assignment.originalHandOverDeadlineNanos != NEVER
+                && isFencingTokenListedInPoll(assignment, pollRequest);
         Duration validFor = isStopping ? assignment.term.prolong() : assignment.term.promise();
         if (validFor.isPositive()) {
             assignment.assignedAtNanos =
@@ -504,8 +504,9 @@ public class WorkerCoordinator {
             }
             for (TermAssignment each : own) {
                 each.endWorkerReservation(host.now());
-                each.newestWorkerSequenceAtDisconnect =
-                        isCrashLoop ? TermAssignment.SEQUENCE_THAT_BLOCKS_REPLACEMENT_WORKERS : lastWorkerSequenceNumber;
+                each.newestWorkerSequenceAtDisconnect = isCrashLoop
+                        ? TermAssignment.SEQUENCE_THAT_BLOCKS_REPLACEMENT_WORKERS
+                        : lastWorkerSequenceNumber;
             }
         }
         update();

@@ -122,9 +122,10 @@ class SidecarMetricsTest {
 
     private static KeyLease acquired(Mutex mutex, String key, boolean autoRenew) throws Exception {
         AcquireOptions acquireOptions = new AcquireOptions(Duration.ofSeconds(1), Duration.ofSeconds(5), autoRenew);
-        return (KeyLease) ((Outcome.Acquired) mutex.acquire(new Key(key), acquireOptions, Caller.IDENTIFIED_BY_LEASE_ID_ONLY)
-                        .get(10, TimeUnit.SECONDS))
-                .lease();
+        return (KeyLease)
+                ((Outcome.Acquired) mutex.acquire(new Key(key), acquireOptions, Caller.IDENTIFIED_BY_LEASE_ID_ONLY)
+                                .get(10, TimeUnit.SECONDS))
+                        .lease();
     }
 
     private double endedKeys(String reason) {

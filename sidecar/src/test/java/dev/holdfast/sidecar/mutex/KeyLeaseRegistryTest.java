@@ -131,7 +131,10 @@ class KeyLeaseRegistryTest {
                             lock,
                             new KeyLeaseRegistry(new SystemEnvironment(), Clock.systemUTC(), (_, _) -> {}),
                             LeaseTiming.LONGEST)
-                    .acquire(key, new AcquireOptions(Duration.ofSeconds(3), Duration.ZERO, false), Caller.IDENTIFIED_BY_LEASE_ID_ONLY)
+                    .acquire(
+                            key,
+                            new AcquireOptions(Duration.ofSeconds(3), Duration.ZERO, false),
+                            Caller.IDENTIFIED_BY_LEASE_ID_ONLY)
                     .get(10, TimeUnit.SECONDS);
             KeyLease lease = (KeyLease) ((Outcome.Acquired) held).lease();
             long asked = System.nanoTime();
@@ -143,7 +146,10 @@ class KeyLeaseRegistryTest {
                             lock,
                             new KeyLeaseRegistry(new SystemEnvironment(), Clock.systemUTC(), (_, _) -> {}),
                             LeaseTiming.LONGEST)
-                    .acquire(key, new AcquireOptions(LEASE, Duration.ofSeconds(10), true), Caller.IDENTIFIED_BY_LEASE_ID_ONLY)
+                    .acquire(
+                            key,
+                            new AcquireOptions(LEASE, Duration.ofSeconds(10), true),
+                            Caller.IDENTIFIED_BY_LEASE_ID_ONLY)
                     .get(20, TimeUnit.SECONDS);
 
             assertThat(Duration.ofNanos(System.nanoTime() - asked)).isGreaterThanOrEqualTo(promised);

@@ -123,7 +123,8 @@ class ResumedKeysTest {
     void keyInARemovedSlotStillNamesItsSlot() {
         mutex.applySettings(Lock.named("orders", LEASE).withHolders(2));
         KeyLease above = Stream.of(
-                        acquire("crane", AUTO, Caller.IDENTIFIED_BY_LEASE_ID_ONLY), acquire("crane", AUTO, Caller.IDENTIFIED_BY_LEASE_ID_ONLY))
+                        acquire("crane", AUTO, Caller.IDENTIFIED_BY_LEASE_ID_ONLY),
+                        acquire("crane", AUTO, Caller.IDENTIFIED_BY_LEASE_ID_ONLY))
                 .filter(lease -> lease.slot().equals(Optional.of(1)))
                 .findAny()
                 .orElseThrow();
@@ -155,7 +156,8 @@ class ResumedKeysTest {
 
     @Test
     void deadlineOfTheApplicationIsThatOfItsLastRenewal() throws Exception {
-        KeyLease before = acquire("key", new AcquireOptions(PATIENCE, PATIENCE, false), Caller.IDENTIFIED_BY_LEASE_ID_ONLY);
+        KeyLease before =
+                acquire("key", new AcquireOptions(PATIENCE, PATIENCE, false), Caller.IDENTIFIED_BY_LEASE_ID_ONLY);
         before.renew(Optional.of(LEASE)).get();
         Duration left = before.validFor();
 
@@ -203,7 +205,8 @@ class ResumedKeysTest {
     }
 
     private KeyGroup acquireAll(AcquireOptions acquireOptions, String... keys) {
-        Outcome outcome = mutex.acquireAll(Stream.of(keys).map(Key::new).toList(), acquireOptions, Caller.IDENTIFIED_BY_LEASE_ID_ONLY)
+        Outcome outcome = mutex.acquireAll(
+                        Stream.of(keys).map(Key::new).toList(), acquireOptions, Caller.IDENTIFIED_BY_LEASE_ID_ONLY)
                 .join();
         assertThat(outcome).isInstanceOf(Outcome.Acquired.class);
         KeyGroup group = (KeyGroup) ((Outcome.Acquired) outcome).lease();

@@ -93,7 +93,8 @@ public final class SharingRules {
      * For a lock that runs on other Redis nodes than this shared node set, returns a reason to wait until this cluster
      * has told the other clusters so, in a report on the set (rule 3 of this class).
      */
-    public static Optional<Waiting> checkOtherClustersKnowLockUsesOtherNodes(RedisNodeSet set, Optional<String> published) {
+    public static Optional<Waiting> checkOtherClustersKnowLockUsesOtherNodes(
+            RedisNodeSet set, Optional<String> published) {
         return published
                         .map(ClusterLockReport::parse)
                         .filter(ClusterLockReport.OnOtherNodes.class::isInstance)
@@ -193,7 +194,8 @@ public final class SharingRules {
         }
         Sharing sharing = sharedLock.orElseThrow().sharing();
         for (String cluster : sharing.others()) {
-            String note = sharedLock.orElseThrow().lockDescriptionsByOtherCluster().get(cluster);
+            String note =
+                    sharedLock.orElseThrow().lockDescriptionsByOtherCluster().get(cluster);
             // A missing report blocks only until the set has a quorum. After that, it means that the other cluster was
             // added later, or that the Redis nodes lost its report with their data.
             if (note == null && !ready.hasQuorum()) {

@@ -72,7 +72,8 @@ public record StandbyReadyCondition(List<ClusterShare> clusters, String reason, 
     }
 
     private static ClusterLockReport reportOf(SharedLock sharedLock, String cluster) {
-        return ClusterLockReport.parse(sharedLock.lockDescriptionsByOtherCluster().getOrDefault(cluster, ""));
+        return ClusterLockReport.parse(
+                sharedLock.lockDescriptionsByOtherCluster().getOrDefault(cluster, ""));
     }
 
     private static String noCandidateMessage(String cluster, String set, SharedLock sharedLock) {

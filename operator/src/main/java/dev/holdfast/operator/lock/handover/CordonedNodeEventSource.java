@@ -166,8 +166,8 @@ public final class CordonedNodeEventSource extends SimpleInboundEventSource<Dist
     private void onCordonChanged(String kubernetesNode) {
         cordonStateByNodeName
                 .values()
-                .removeIf(cordonState ->
-                        !cordonState.isCordoned() && cordonState.handoverAllowedAt().isBefore(wallClock.instant()));
+                .removeIf(cordonState -> !cordonState.isCordoned()
+                        && cordonState.handoverAllowedAt().isBefore(wallClock.instant()));
         refreshCordonState(kubernetesNode);
         if (isRunning()) {
             locksOnKubernetesNode.apply(kubernetesNode).distinct().forEach(this::propagateEvent);

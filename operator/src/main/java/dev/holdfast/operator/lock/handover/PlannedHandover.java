@@ -28,7 +28,8 @@ record PlannedHandover(HeldLease heldLease, RankedPod successor, HandoverCause c
     }
 
     static boolean isFromOperator(String lock, Pod holder, ResignRequest request) {
-        return request.text().equals(holder.getMetadata().getAnnotations().get(operatorRequestCopyAnnotationName(lock)));
+        return request.text()
+                .equals(holder.getMetadata().getAnnotations().get(operatorRequestCopyAnnotationName(lock)));
     }
 
     ResignRequest resignRequest() {

@@ -290,7 +290,9 @@ public record LockHolders(
                 .filter(condition -> condition.getType().equals("Held"))
                 .anyMatch(held -> held.getStatus().equals("True")
                         || isBetween(
-                                Instant.parse(held.getLastTransitionTime()), now.minus(TRAFFIC_RETENTION_DURING_HANDOVER), now));
+                                Instant.parse(held.getLastTransitionTime()),
+                                now.minus(TRAFFIC_RETENTION_DURING_HANDOVER),
+                                now));
     }
 
     private static boolean isBetween(Instant time, Instant from, Instant to) {

@@ -193,7 +193,8 @@ final class SharedSetWatch implements AutoCloseable {
         createMissingSharedLockRecords(set, names);
     }
 
-    private void updatePublishedLockDescriptions(RedisNodeSet set, Map<String, String> lockDescriptions, Reading reading) {
+    private void updatePublishedLockDescriptions(
+            RedisNodeSet set, Map<String, String> lockDescriptions, Reading reading) {
         boolean ownsName = reading.name() instanceof Name.Own
                 && reading.servers().stream().flatMap(Optional::stream).count()
                         > reading.servers().size() / 2;

@@ -320,7 +320,8 @@ public final class NodeSetResources {
         List<VolumeProjection> sources = new ArrayList<>();
         sources.add(
                 !files.hasFunctions()
-                        ? volumeProjections(names.nodeFilesSecretName(), RedisConfiguration.FILE_NAME, NodeFiles.ACL_FILE)
+                        ? volumeProjections(
+                                names.nodeFilesSecretName(), RedisConfiguration.FILE_NAME, NodeFiles.ACL_FILE)
                         : volumeProjections(
                                 names.nodeFilesSecretName(),
                                 RedisConfiguration.FILE_NAME,

@@ -27,7 +27,8 @@ public record PendingPodDiagnosis(Collection<Pod> pods) {
         return pods.stream()
                 .filter(pod -> node.state() == State.Unreachable && isPendingPodOf(node, pod))
                 .findAny()
-                .map(pod -> new Node(node.name(), node.address(), node.state(), describeWhyPending(pod), node.clusterIP()))
+                .map(pod ->
+                        new Node(node.name(), node.address(), node.state(), describeWhyPending(pod), node.clusterIP()))
                 .orElse(node);
     }
 

@@ -122,7 +122,8 @@ public final class NodeSpreader {
                         "Eviction",
                         () -> ignoreStaleCacheErrors(() -> move(placementAnalysis, nodes, node, moveHistory)));
             }
-        } else if (areAllPodsScheduledWithNoMovePending(placementAnalysis) && moveHistory.isExpired(wallClock.instant())) {
+        } else if (areAllPodsScheduledWithNoMovePending(placementAnalysis)
+                && moveHistory.isExpired(wallClock.instant())) {
             errors.applyAndRecordFailure(
                     "StatefulSet", () -> ignoreStaleCacheErrors(() -> writeMoveHistory(nodes.getFirst(), null)));
         }
