@@ -70,9 +70,10 @@ class GapsPageTest {
         assertThat(Files.readString(Path.of("../README.md")))
                 .contains(
                         "resumes in " + comparison("crash"),
-                        "stops it for " + comparison("no-api-server"),
+                        "leads after " + comparison("machine-lost"),
+                        "pauses for " + comparison("no-api-server"),
                         "a rollout" + row("rollout"),
-                        "the leader crashes" + row("crash"),
+                        "the kubelet restarts it" + row("crash"),
                         "Kubernetes node is lost" + row("machine-lost"),
                         "a minute without the API server" + row("no-api-server"),
                         "all pods of the cluster are deleted" + row("all-pods"),
