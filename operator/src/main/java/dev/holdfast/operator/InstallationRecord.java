@@ -30,8 +30,8 @@ final class InstallationRecord {
     }
 
     /**
-     * Whether the installation was upgraded. An upgraded installation keeps the older default settings. Returns true
-     * until {@link #load} succeeds, because those defaults are the conservative choice.
+     * Whether the installation was upgraded from compatibility format 3 or older. Such an installation keeps the older
+     * default settings. Returns true until {@link #load} succeeds, because those defaults are the conservative choice.
      */
     boolean wasUpgradedFromOldVersion() {
         return !Boolean.FALSE.equals(wasUpgradedFromOldVersion);

@@ -34,7 +34,7 @@ final class InterimReconciler implements AutoCloseable {
     private final Thread thread = Thread.ofVirtual().name("stand-in").unstarted(this::run);
     private volatile boolean closed;
     private volatile boolean mayLeaderBeDown = true;
-    /** The task that updates Services and labels. Null while a leader does that work. */
+    /** The task that points Services and pod labels at the lock holders. Null while a leader does that work. */
     private @Nullable EndpointSync endpointSync;
 
     /**

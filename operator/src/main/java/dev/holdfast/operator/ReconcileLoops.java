@@ -243,7 +243,7 @@ final class ReconcileLoops implements AutoCloseable {
     }
 
     /**
-     * Whether all informer caches are filled and up to date. If not, the replica only keeps Services and labels
+     * Whether all informer caches are filled and up to date. If not, the replica at most keeps Services and labels
      * pointing at the lock holders, and does not act on the cached state of pods.
      */
     boolean areAllCachesCurrent() {
@@ -290,7 +290,10 @@ final class ReconcileLoops implements AutoCloseable {
         return lockReconciler.hasPodsOnClusterRedis(namespace, lock);
     }
 
-    /** See {@link PreviousInstallation#findConflict}. Call it after {@link #fillCaches}. */
+    /**
+     * Returns an error message if pods still use the cluster's Redis of a Holdfast installation in another namespace.
+     * Call it after {@link #fillCaches}.
+     */
     Optional<String> conflictWithPreviousInstallation() {
         return PreviousInstallation.findConflict(
                 settings.operatorNamespace(),

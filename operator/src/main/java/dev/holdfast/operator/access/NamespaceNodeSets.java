@@ -70,7 +70,8 @@ public final class NamespaceNodeSets {
     /** Serializes changes to the Redis users. */
     private final ReentrantLock userChangeLock = new ReentrantLock();
     /**
-     * Namespaces that wait for a logical set. The first thread that gets the lock creates all their sets in one batch.
+     * Namespaces that wait for a logical set. The first thread that gets {@link #userChangeLock} creates all their sets
+     * in one batch.
      */
     private final Set<String> namespacesAwaitingLogicalSet = ConcurrentHashMap.newKeySet();
 
@@ -111,7 +112,7 @@ public final class NamespaceNodeSets {
     /**
      * A snapshot of the cluster's Redis at one inspection.
      *
-     * @param isBootstrapped whether the node set is bootstrapped, so that namespaces can have logical sets on them
+     * @param isBootstrapped whether the node set is bootstrapped, so that namespaces can have logical sets on its nodes
      */
     private record RedisSnapshot(
             RedisNodeSet set, boolean isBootstrapped, NodeSetSecrets secrets, NodeFiles files, NamespaceVotes votes) {
@@ -153,7 +154,10 @@ public final class NamespaceNodeSets {
         }
     }
 
-    /** Returns the Redis nodes for a namespace's locks, and creates its logical set if there is none. Idempotent. */
+    /**
+     * Returns the Redis nodes for a namespace's locks, or the reason why they must wait. Creates the namespace's
+     * logical set if there is none. Idempotent.
+     */
     public NodeSetResolution getOrCreateLogicalSet(String namespace) {
         RedisSnapshot redisSnapshot = awaitFirstSnapshot();
         if (redisSnapshot == null || !redisSnapshot.isBootstrapped) {
@@ -250,7 +254,7 @@ public final class NamespaceNodeSets {
     }
 
     /**
-     * Runs a change under the lock that serializes changes. The calling reconciliation gives up its concurrency permit
+     * Runs a task while holding {@link #userChangeLock}. The calling reconciliation gives up its concurrency permit
      * while it waits for the lock. Otherwise waiting threads could use up all permits, and deadlock with the lock's
      * holder, which needs one after each call to Redis.
      */
@@ -452,7 +456,7 @@ public final class NamespaceNodeSets {
     }
 
     /**
-     * Returns a lookup of the policy that decides whether a Redis node may leave quarantine early. Its argument is the
+     * Returns a function that maps a set's uid to the policy for ending a Redis node's quarantine early. It accepts the
      * uid of a namespace's logical set, or of the node set itself.
      */
     Function<String, Optional<EarlyAdmission>> earlyQuarantineEndPolicies() {

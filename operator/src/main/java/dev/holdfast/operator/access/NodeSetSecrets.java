@@ -58,7 +58,9 @@ final class NodeSetSecrets {
     private final Duration secretPropagationTimeout;
     /** The files that were last written to the Secret of each node set's Redis nodes, by the set's uid. */
     private final Map<String, NodeFiles> lastFilesBySetUid = new ConcurrentHashMap<>();
-    /** The uids of the sets in which a majority of Redis nodes has not yet accepted the latest users. */
+    /**
+     * The uids of the node sets whose latest ACL users have not yet been accepted by a majority of their Redis nodes.
+     */
     private final Set<String> setsWithUnsyncedUsers = ConcurrentHashMap.newKeySet();
     /**
      * Passwords that the Redis nodes accept but that may not be in any Secret yet, by set uid and then user uid.
@@ -228,7 +230,7 @@ final class NodeSetSecrets {
         return store.cache().list().toList();
     }
 
-    /** Whether a majority of the Redis nodes has accepted the users of the last {@link #reconcileUsers}. */
+    /** Whether a majority of the Redis nodes has accepted the ACL users that this replica last wrote for the set. */
     boolean areUsersSynced(RedisNodeSet set) {
         return !setsWithUnsyncedUsers.contains(set.getMetadata().getUid());
     }

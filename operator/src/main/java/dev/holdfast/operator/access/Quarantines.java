@@ -130,8 +130,9 @@ public final class Quarantines {
     }
 
     /**
-     * Updates the stored lease bounds with {@link PendingLeaseBounds#computeNextBounds}. A failure is only logged: it merely keeps
-     * quarantines long, and must not stop the set's reconciliation.
+     * Updates the stored lease bounds: adds missing ones as pending, confirms or raises existing ones, and drops those
+     * of deleted sets. A failure is only logged: it merely keeps quarantines long, and must not stop the set's
+     * reconciliation.
      */
     void reconcileLeaseBounds(RedisNodeSet set, Map<String, String> namespaces, List<Secret> cached) {
         try {
@@ -147,7 +148,7 @@ public final class Quarantines {
     }
 
     /**
-     * Returns the callbacks with which the lock engine shortens the quarantine of one set.
+     * Returns the policy that tells the lock engine how early a restarted Redis node may leave quarantine on one set.
      *
      * @param uid the uid of a namespace's logical set, or of the node set itself. The node set itself has no locks. It
      *     uses the longest quarantine of all namespaces, so that its status shows when a Redis node serves all of them

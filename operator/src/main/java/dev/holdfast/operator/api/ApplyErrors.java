@@ -68,7 +68,7 @@ public final class ApplyErrors {
     }
 
     /**
-     * Like {@link #applyOrThrowIfTransient}, for an operation without a result.
+     * Runs an operation without a result, and records a rejection by the API server or an invalid spec.
      *
      * @throws KubernetesClientException on a transient failure
      */
@@ -126,14 +126,14 @@ public final class ApplyErrors {
         return messages.isEmpty();
     }
 
-    /** Returns all messages, joined into one line. */
+    /** Returns the first five error messages, joined into one line. */
     public String joinedMessages() {
         return String.join("; ", messages);
     }
 
     /**
-     * Returns all messages, joined into one line. If the operator lacked the RBAC permission to adopt an orphaned
-     * object, the kubectl command that grants it is appended.
+     * Returns the first five error messages, joined into one line. If the operator lacked the RBAC permission to adopt
+     * an orphaned object, the kubectl command that grants it is appended.
      */
     public String joinedMessages(Supplier<AdoptionPermission> requiredPermission) {
         return lacksAdoptionPermission

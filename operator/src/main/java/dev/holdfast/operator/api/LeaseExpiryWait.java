@@ -56,7 +56,7 @@ public final class LeaseExpiryWait {
 
     /**
      * Whether all leases have expired. Call it only while no holder can renew a lease. The first call starts the wait,
-     * and the result then stays true until {@link #remove}, unless the wait is reset.
+     * and once the result is true it stays true until the wait is removed or reset, or the cache has an outage.
      */
     public boolean hasElapsed(String key, Duration maxLeaseDuration) {
         long now = nanoClock.getAsLong();
@@ -73,7 +73,7 @@ public final class LeaseExpiryWait {
         return waitsByKey.containsKey(key);
     }
 
-    /** Removes the wait for this key, if there is one, and evicts the waits of deleted resources. */
+    /** Removes the wait for this key, if there is one, and evicts all waits that have not been checked for an hour. */
     public void remove(String key) {
         long now = nanoClock.getAsLong();
         waitsByKey.remove(key);

@@ -102,7 +102,10 @@ public final class ManagedResources<R extends HasMetadata, P extends HasMetadata
                 .build());
     }
 
-    /** Creates and updates these objects, and deletes the owner's other known objects of this kind. */
+    /**
+     * Creates and updates these objects, and deletes the owner's other objects of this kind if {@link
+     * #isDeletableByThisVersion} allows it.
+     */
     public void apply(P owner, List<R> wanted, Context<P> context) {
         wanted.forEach(Labels::excludeFromBackups);
         context.managedWorkflowAndDependentResourceContext().put(this, wanted);

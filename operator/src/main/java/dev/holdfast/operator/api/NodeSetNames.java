@@ -100,8 +100,9 @@ public record NodeSetNames(String setName, String namespace) {
     }
 
     /**
-     * Returns the id that is part of each of the set's Redis keys. For a set that several Kubernetes clusters share, it
-     * is derived from the namespace and name, so that it is the same in each cluster and survives recreating the set.
+     * Returns the id that is part of each of the set's Redis keys, which is normally its Kubernetes uid. For a set that
+     * several Kubernetes clusters share, it is derived from the namespace and name, so that it is the same in each
+     * cluster and survives recreating the set.
      */
     public static String uid(RedisNodeSet nodeSet) {
         NodeSetNames names = of(nodeSet);

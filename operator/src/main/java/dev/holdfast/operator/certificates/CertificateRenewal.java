@@ -87,8 +87,8 @@ public final class CertificateRenewal {
     }
 
     /**
-     * Returns the most recent CAs of a PEM bundle, or an empty string if it is invalid. Clients may need these previous
-     * CAs until all servers present a new certificate.
+     * Returns the first four CAs of a PEM bundle, which are the most recent ones, or an empty string if it is invalid.
+     * Clients may need these previous CAs until all servers present a new certificate.
      */
     private static String recentCaCertificatesPem(String authorities) {
         try {

@@ -100,7 +100,7 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
     /**
      * Creates the reconciler, which serves all node sets and is called from many threads.
      *
-     * @param tenantDirectoryFactory creates the lookup of the namespaces that may use each set; called once, when the
+     * @param tenantDirectoryFactory creates the directory that says which namespaces may use each set; called once, when the
      *     caches exist
      * @param wallClock for status timestamps, and for timing the propagation of changed Secrets to pods
      */

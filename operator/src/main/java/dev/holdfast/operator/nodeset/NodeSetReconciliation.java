@@ -271,9 +271,9 @@ final class NodeSetReconciliation {
     }
 
     /**
-     * Takes over the quarantine timers that this replica started as a standby. If {@link #copyKeysKeptAfterReleaseToRestartedNodes} has not
-     * succeeded on all nodes, the timers restart instead, which leaves time to retry the copy before the quarantine
-     * ends.
+     * Takes over the quarantine timers that this replica started as a standby. If the keys that stay locked after their
+     * release ({@code keepFor}) have not been copied to all nodes, the timers restart instead, which leaves time to
+     * retry the copy before the quarantine ends.
      */
     private void takeOverStandbyQuarantineTimers(boolean areKeysKeptAfterReleaseCopied) {
         if (areKeysKeptAfterReleaseCopied) {

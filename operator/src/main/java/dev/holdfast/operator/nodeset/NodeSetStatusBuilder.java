@@ -30,7 +30,7 @@ final class NodeSetStatusBuilder {
     private final RedisNodeSet set;
     final Progress bootstrapProgress;
 
-    /** The state of each Redis node. Empty before the bootstrap. */
+    /** The state of each Redis node. Empty before the bootstrap, and if the nodes' Secret could not be written. */
     final List<Node> nodes;
 
     /** The classified reason why a Redis node does not vote, by node name. */

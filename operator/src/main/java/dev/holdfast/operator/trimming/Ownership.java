@@ -37,8 +37,8 @@ final class Ownership {
     }
 
     /**
-     * Like {@link #isExpectedOwner}, but accepts any name if the owner is a lock. Users choose the name of a lock's Service, and
-     * so of its EndpointSlices.
+     * Whether the owner is any lock, or is a node set for which the operator would use this object's name. Users choose
+     * the name of a lock's Service, and so of its EndpointSlices.
      */
     static boolean isExpectedOwnerOrAnyLock(JsonNode owner, JsonNode resource) {
         return isLock(owner) || isExpectedOwner(owner, resource);

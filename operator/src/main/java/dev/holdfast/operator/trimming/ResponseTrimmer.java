@@ -121,7 +121,7 @@ final class ResponseTrimmer {
         return documents;
     }
 
-    /** Like {@link #read(CharSequence)}, for a chunk of UTF-8 bytes. */
+    /** Consumes a chunk of UTF-8 bytes, and returns the trimmed documents that it completes, one per line. */
     String read(ByteBuffer chunk) {
         incompleteUtf8Bytes = ByteBuffer.allocate(incompleteUtf8Bytes.remaining() + chunk.remaining())
                 .put(incompleteUtf8Bytes)

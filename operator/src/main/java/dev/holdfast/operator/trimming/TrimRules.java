@@ -214,8 +214,8 @@ final class TrimRules {
     private TrimRules() {}
 
     /**
-     * Returns the rule for a plural resource name. Empty for a kind that only administrators write, because such
-     * objects are not trimmed.
+     * Returns the rule for a plural resource name. Empty for a kind that is not trimmed, because only administrators
+     * write it.
      */
     static Optional<KindRule> of(String plural) {
         return Optional.ofNullable(RULES_BY_RESOURCE_PLURAL.get(plural));

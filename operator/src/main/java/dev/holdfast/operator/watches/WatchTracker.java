@@ -119,7 +119,9 @@ public final class WatchTracker {
         return staleWatches().findAny().isEmpty();
     }
 
-    /** Like {@link #areCurrent}, but only for the watches that are needed to route traffic to the holders. */
+    /**
+     * Whether the watches that are needed to route traffic to the holders have responded within the last six seconds.
+     */
     public synchronized boolean areHolderRoutingWatchesCurrent() {
         return staleWatches()
                 .noneMatch(it -> HOLDER_ROUTING_WATCH_PATHS.matcher(it.path).matches());

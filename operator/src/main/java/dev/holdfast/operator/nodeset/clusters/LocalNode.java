@@ -108,7 +108,7 @@ record LocalNode(RedisNodeSet set, String name, int nodeIndex, NamedNode nodeSpe
      * Builds the node's StatefulSet.
      *
      * @param fingerprint the hash of the node's files, from {@link LocalNodeFiles#write}
-     * @param platformAssignsUserIds see {@link NodeSetResources#statefulSets}
+     * @param platformAssignsUserIds whether the cluster assigns user and group IDs to pods, as OpenShift does
      * @param existing the existing StatefulSet, if there is one
      */
     StatefulSet statefulSet(String fingerprint, boolean platformAssignsUserIds, Collection<StatefulSet> existing) {

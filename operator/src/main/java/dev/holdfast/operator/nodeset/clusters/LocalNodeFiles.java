@@ -126,7 +126,7 @@ final class LocalNodeFiles {
         return NodeUser.hash(salt + configuration + users + certificate);
     }
 
-    /** Returns the CA's expiry time if it expires soon. See {@link UserProvidedCa#expiryIfNear}. */
+    /** Returns the CA's expiry time if that is within 30 days. Otherwise empty, and also without TLS. */
     Optional<Instant> imminentCaExpiry(Instant now) {
         return certificateAuthority.flatMap(it -> it.expiryIfNear(now));
     }

@@ -69,7 +69,7 @@ final class SharedSetWatch implements AutoCloseable {
      *
      * @param clusterId returns the unique ID of this cluster; blocks on the API server
      * @param set returns the current node set, or empty to stop the thread
-     * @param onAgreementChange called when {@link #agreement} has changed
+     * @param onAgreementChange called when the set's {@code ClustersAgree} condition has changed
      */
     record Dependencies(
             String clusterName,

@@ -67,7 +67,10 @@ public final class SharedSets implements AutoCloseable {
          */
         Set<String> sharedLockNames(Map<String, String> lockDescriptions);
 
-        /** Called when the result of {@link #findLock} for this lock has changed. */
+        /**
+         * Called when the lock's state in Redis has changed, or its description has become visible to the other
+         * clusters.
+         */
         void onLockChanged(ResourceID lock);
     }
 
@@ -76,8 +79,8 @@ public final class SharedSets implements AutoCloseable {
     }
 
     /**
-     * Sets the cache from which node sets are read, and the callback to run when the result of {@link #agreement}
-     * changes.
+     * Sets the cache from which node sets are read, and the callback to run when a set's {@code ClustersAgree}
+     * condition changes.
      */
     public void setNodeSetCache(Function<ResourceID, Optional<RedisNodeSet>> cache, Consumer<ResourceID> onChange) {
         nodeSetCache = cache;
@@ -157,8 +160,8 @@ public final class SharedSets implements AutoCloseable {
     }
 
     /**
-     * Returns the description that this cluster has published for a lock. Empty unless the other clusters could
-     * already see it when {@link #otherClusterLockDescriptions} was last read from Redis.
+     * Returns the description that this cluster has published for a lock. Empty unless the other clusters could already
+     * see it when this cluster last read their descriptions from Redis.
      */
     public Optional<String> publishedLockDescription(RedisNodeSet set, String lock) {
         return watchOf(set).flatMap(watch -> watch.publishedLockDescription(lock));

@@ -37,7 +37,7 @@ public final class NodeBootstrap {
     /**
      * Creates the bootstrap step for all node sets.
      *
-     * @param inProgressStatusFactory builds the status of a set whose progress is {@link Progress#inProgress}
+     * @param inProgressStatusFactory builds the status that records that a set's bootstrap has begun
      */
     public NodeBootstrap(
             KubernetesClient client,
@@ -51,7 +51,8 @@ public final class NodeBootstrap {
     }
 
     /**
-     * Whether the set's status shows that the bootstrap is complete. Sidecars get the node addresses only after that.
+     * Whether the set's status shows that the bootstrap is complete or was skipped. Sidecars get the node addresses
+     * only after that.
      */
     public static boolean isBootstrapped(RedisNodeSet set) {
         return Progress.fromStatus(set).filter(Progress::isComplete).isPresent();

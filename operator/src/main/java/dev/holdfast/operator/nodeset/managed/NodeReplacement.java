@@ -87,8 +87,7 @@ public final class NodeReplacement implements NodeSpreader.Evictor {
         return plan;
     }
 
-    /**
-     * Whether any of these nodes has a terminating pod. Such a pod may still respond, but is about to drop out of the
+    /** Whether any of these Redis node StatefulSets has a terminating pod. Such a pod may still respond, but is about to drop out of the
      * quorum.
      */
     @Override

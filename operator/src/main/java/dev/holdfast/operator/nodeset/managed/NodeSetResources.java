@@ -299,8 +299,8 @@ public final class NodeSetResources {
     }
 
     /**
-     * Returns the volume size, preferring the value in the existing StatefulSet, since it never changes. The API server
-     * may normalize it, such as 1024Mi to 1Gi, which would otherwise look like a change.
+     * Returns the volume size from the existing StatefulSet, or else from the spec. The size is immutable. The API
+     * server may normalize it, such as 1024Mi to 1Gi, which would otherwise look like a change.
      */
     private static Quantity volumeSize(StatefulSet node, Storage storage, Collection<StatefulSet> existing) {
         return existing.stream()
