@@ -46,7 +46,8 @@ final class AsyncLogWriter {
 
     /**
      * Queues an event, and waits until it has been written, because the process may exit right afterwards. If that wait
-     * times out, later calls return without waiting. They wait again once the queue is empty.
+     * times out, later calls return without waiting. They wait again once the queue is empty. If the queue is full, the
+     * event is dropped.
      */
     void write(LogEvent event) {
         QueuedEvent queuedEvent = new QueuedEvent(event, new CountDownLatch(1));

@@ -112,15 +112,19 @@ final class Priority {
     }
 
     /**
-     * Records whether the operator has marked this pod as unreachable; see {@link UnreachableWatch}. With
-     * {@code WhenHeld}, that only lets other standbys go first, and causes no hand-over.
+     * Records whether the operator has marked this pod as unreachable; see {@link UnreachableWatch}. If the pod has the
+     * start policy {@code WhenHeld} (its containers start only once it holds the lock), the mark only lowers its
+     * priority as a standby, and never makes it hand over a lock that it holds.
      */
     synchronized void setUnreachableFromKubernetes(boolean updated) {
         isUnreachableFromKubernetes = updated;
         publishPriorityAndFlags();
     }
 
-    /** Hands the lock over if a waiting pod has a higher priority than an unreachable pod can have. */
+    /**
+     * Hands the lock over if a waiting pod has a higher priority than an unreachable pod can have. Does nothing with
+     * the start policy {@code WhenHeld}.
+     */
     synchronized void yieldToReachablePod() {
         if (canApplicationLowerPriority) {
             election.term()
@@ -160,8 +164,8 @@ final class Priority {
     }
 
     /**
-     * Whether this pod's application keeps requesting the lock. If so, a holder whose application has never requested
-     * the lock should hand it over to this pod.
+     * Whether this pod's application keeps requesting the lock; always false unless the lock's {@code idleUntil} is
+     * {@code Asked}. If true, a holder whose application has never requested the lock should hand it over to this pod.
      */
     private boolean isApplicationWaitingForLock() {
         return isIdleUntilSetTo(IdleUntil.Asked) && workerReport.demand() == Demand.STEADY;

@@ -149,8 +149,8 @@ final class ServedLeader implements ServedLock {
     }
 
     /**
-     * This pod's priority for the lock. It is synchronized separately from this object, so that the event loop never
-     * waits for a change of the health check.
+     * This pod's priority for the lock. The returned object has its own monitor, so the event loop can use it without
+     * blocking while this object is locked to reconfigure the health check.
      */
     Priority priority() {
         return priority;

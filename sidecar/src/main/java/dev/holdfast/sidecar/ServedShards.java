@@ -10,7 +10,7 @@ import java.util.function.IntConsumer;
 /**
  * A Shards lock that this sidecar serves.
  *
- * @param confirmResize confirms to the operator that this pod is ready for the shard count {@link LockConfig#pendingShardCount}
+ * @param confirmResize confirms to the operator that this pod is ready for the new shard count, {@link LockConfig#pendingShardCount}
  */
 record ServedShards(Shards shards, IntConsumer confirmResize) implements ServedLock {
 

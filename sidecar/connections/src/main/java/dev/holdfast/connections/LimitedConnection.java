@@ -77,7 +77,10 @@ public abstract class LimitedConnection extends ByteToMessageDecoder {
         this.decoderLimits = decoderLimits;
     }
 
-    /** Whether the server is processing a request of this connection. The limiter never closes a busy connection. */
+    /**
+     * Whether the server is processing a request of this connection. While it is, the limiter does not close the
+     * connection as idle, or evict it to make room for another one.
+     */
     public abstract boolean isProcessingRequest();
 
     /**

@@ -92,7 +92,7 @@ public final class HealthServer {
 
     /**
      * Handles the startup probe, which passes when the application may start. With {@code ?wait}, the request is held
-     * open until then. Without that, the kubelet's polling would delay the start by up to a second.
+     * open until then. Without this long poll, the kubelet's polling would delay the start by up to a second.
      */
     private void handleStartupProbe(Call call) {
         Optional<String> why = startupFailureReason.get();

@@ -38,7 +38,7 @@ final class LockState {
     /**
      * Renders a Leader lock with the given leadership state.
      *
-     * @param leadership the state to render. If the application will rely on it, get it from {@link Election#promise},
+     * @param leadership the state to render. If the application will rely on the validity, get it from {@link Election#promise},
      *     which makes a hand-over wait. Otherwise get it from {@link Election#leadership}
      */
     static JsonObject render(Election election, Leadership leadership) {

@@ -286,7 +286,8 @@ final class LockWorkers implements WorkerHost {
 
     /**
      * Closes a worker's dedicated event stream from the sidecar's side, after the worker has moved to the stream of its
-     * process. If the worker closed it, that would signal that its work has ended.
+     * process. The worker cannot close that stream itself, because a close by the worker signals that its work has
+     * ended.
      */
     void closeDedicatedWorkerEventStream(String worker) {
         if (workerIdsByStream.containsValue(worker)) {

@@ -174,8 +174,8 @@ public final class StopOnLossGuard {
     }
 
     /**
-     * Fails all future probes when a term ends after the containers have started. They must not continue under a later
-     * fencing token, because another pod may have held the lock in between.
+     * Fails all future liveness probes when a term ends, or its hand-over begins, after the containers have started.
+     * They must not continue under a later fencing token, because another pod may have held the lock in between.
      */
     private synchronized void onTermEnded(Election election, Reason reason) {
         if (!hasProbeSucceeded || permanentFailure != null) {

@@ -98,8 +98,8 @@ record PodCondition(
     }
 
     /**
-     * Explains why this pod owns no shard. All shards use the same Redis nodes, so the state of the first one applies
-     * to all.
+     * Explains why this pod owns no shard. All shards use the same Redis nodes, so the first shard's election state
+     * stands for all shards.
      */
     private static CandidateReport noShardReport(Shards shards, List<Election> elections) {
         return switch (elections.getFirst().leadership()) {

@@ -62,8 +62,9 @@ public final class PodConditions implements OwnPod {
     static final Duration SHARD_CHANGE_PATCH_DEBOUNCE_DELAY = Duration.ofMillis(500);
 
     /**
-     * The interval at which all conditions are sent again while this pod holds a lock or key. That repairs changes by
-     * other API clients, and the response shows whether the application has exited.
+     * The interval at which all pod conditions are sent again while this pod holds a lock or key, or no application
+     * container is running. That repairs changes by other API clients, and the response shows whether the application
+     * has exited.
      */
     static final Duration RESYNC_INTERVAL = Duration.ofSeconds(30);
 

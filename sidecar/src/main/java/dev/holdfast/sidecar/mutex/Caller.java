@@ -17,9 +17,9 @@ public record Caller(Kind kind, String identityHash) {
     public static final Caller STREAM = new Caller(Kind.STREAM, "");
 
     /**
-     * Validates the digest.
+     * Validates the identity hash.
      *
-     * @throws IllegalArgumentException if the digest's format does not match the kind
+     * @throws IllegalArgumentException if the hash's format does not match the kind
      */
     public Caller {
         int digits = kind == Kind.REQUEST || kind == Kind.OWNER ? 32 : 0;

@@ -39,7 +39,7 @@ final class GroupAcquisition {
     private final Queue<Runnable> pendingTasks = new ConcurrentLinkedQueue<>();
     private final AtomicInteger unfinishedTaskCount = new AtomicInteger();
 
-    // These fields are accessed only by tasks that submit() runs, one at a time.
+    // These fields are accessed only by tasks that runSerially() runs, one at a time.
     private @Nullable Contender currentContender;
     private boolean isWatchingHoldersOfRemainingKeys;
     private boolean isFinished;
@@ -122,8 +122,8 @@ final class GroupAcquisition {
     }
 
     /**
-     * Starts watching the keys that come after this one, which was found to be held. If a crashed process holds several
-     * of them, this one then waits for all their leases to expire at the same time, instead of one lease duration per
+     * Starts watching the holders of all keys that sort after the refused key. If a crashed process holds several of
+     * them, the request then waits for all their leases to expire concurrently, instead of for one lease duration per
      * key.
      */
     private void watchHoldersOfKeysAfter(KeyAcquisition refused) {

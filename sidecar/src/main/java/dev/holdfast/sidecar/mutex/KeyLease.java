@@ -86,7 +86,8 @@ public final class KeyLease implements Grant {
     private boolean isAtRiskOfExpiry;
 
     /**
-     * Whether the application is known to have learned that it holds this key. Always true without {@code autoRenew}.
+     * Whether the application is known to have learned that it holds this key. Always true for a key without
+     * {@code autoRenew}, which expires anyway unless the application renews it.
      */
     private boolean isAcknowledgedByCaller;
 
@@ -160,7 +161,7 @@ public final class KeyLease implements Grant {
         return caller;
     }
 
-    /** Whether the application has neither acquired nor renewed the key for this time. */
+    /** Whether more than the given time has passed since the application acquired or last renewed the key. */
     synchronized boolean isUnrenewedFor(Duration time) {
         return environment.now().mostSince(renewedAt) > time.toNanos();
     }
@@ -295,7 +296,7 @@ public final class KeyLease implements Grant {
                 () -> keepFor.map(lease::releaseAndKeep).orElseGet(lease::release));
     }
 
-    /** Like {@link #release}, but the next holder waits for {@code lockDelay}. */
+    /** Releases the key now, but makes the next holder wait for {@code lockDelay}, as after a crash. */
     public CompletableFuture<ReleaseResult> releaseWithLockDelay() {
         return end(EndReason.RELEASED, false, () -> lease.release("", Departure.VANISHED));
     }

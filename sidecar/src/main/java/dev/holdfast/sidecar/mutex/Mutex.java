@@ -345,7 +345,10 @@ public final class Mutex {
         /** This process is stopping. */
         record Stopping() implements Outcome {}
 
-        /** The caller has cancelled the acquisition by sending a separate request. */
+        /**
+         * The acquisition was cancelled, either by a separate request of the caller, or because the calling process let
+         * another lease expire and is presumed frozen.
+         */
         record Cancelled() implements Outcome {}
     }
 }

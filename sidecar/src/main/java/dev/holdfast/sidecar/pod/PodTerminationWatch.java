@@ -80,7 +80,10 @@ public final class PodTerminationWatch {
     /** Computes the time left until the application is killed; null until a {@code preStop} call is confirmed. */
     private @Nullable Supplier<Duration> timeUntilKill;
 
-    /** Whether a read of the pod is in flight, or the backoff after it is still running. */
+    /**
+     * Whether the pod is being read from the API server to verify a {@code preStop} call, or the backoff after that
+     * read is still running.
+     */
     private boolean isVerifyingPreStop;
 
     private Duration podReadBackoff = INITIAL_POD_READ_BACKOFF;

@@ -30,8 +30,8 @@ public sealed interface StartPolicy permits StartAlways, StartWhenHeld {
 
     /**
      * Whether the health port is bound before the configuration is read, so that an early call of the {@code preStop}
-     * hook is not refused. False with {@code WhenHeld}: there the application cannot exit before the first sidecar has
-     * started, and an early bind would make probes hang while a sidecar restarts.
+     * hook is not refused. False with the start policy {@code WhenHeld}: there the application cannot exit before the
+     * first sidecar has started, and an early bind would make probes hang while a sidecar restarts.
      */
     static boolean opensHealthPortEarly(Map<String, String> variables) {
         return !Start.WhenHeld.name().equals(variables.get(SidecarVariables.START));

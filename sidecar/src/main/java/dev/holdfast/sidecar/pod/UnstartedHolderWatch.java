@@ -23,7 +23,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Hands over the locks of a {@code WhenHeld} pod whose containers cannot be created. Thread-safe.
+ * Hands over the locks of a pod whose containers cannot be created. It applies to the start policy {@code WhenHeld},
+ * under which containers start only once the pod holds its locks. Thread-safe.
  *
  * <p>Once the pod has held its locks, the kubelet may start a container at any time. So the pod must keep them until
  * the kubelet has certainly stopped trying. A restart of the sidecar proves that, because the kubelet handles a pod's

@@ -53,8 +53,8 @@ public final class SavedState {
     }
 
     /**
-     * The marker file in which a {@code WhenHeld} pod records that it has requested a restart of its sidecar; empty if
-     * leases are not saved.
+     * The marker file in which a pod with the start policy {@code WhenHeld} records that it has requested a restart of
+     * its sidecar; empty if leases are not saved.
      */
     public Optional<Path> restartMarkerFile() {
         return resolveStateFile("unstarted", SharedMemoryFiles::restartMarkerFile);

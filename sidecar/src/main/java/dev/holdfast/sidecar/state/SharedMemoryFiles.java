@@ -49,12 +49,17 @@ record SharedMemoryFiles(Path directory, String podUid) {
         return directory.resolve(FILE_NAME_PREFIX + podUid);
     }
 
-    /** The path of the restart marker; see {@link SavedState#restartMarkerFile}. */
+    /**
+     * The path of the file that records that this pod has requested a restart of its sidecar; see
+     * {@link SavedState#restartMarkerFile}.
+     */
     Path restartMarkerFile() {
         return directory.resolve(FILE_NAME_PREFIX + podUid + ".unstarted");
     }
 
-    /** The path of the file of {@link WorkerHistoryStore}. */
+    /**
+     * The path of the file in which {@link WorkerHistoryStore} records the locks for which this pod has had workers.
+     */
     Path workerHistoryFile() {
         return directory.resolve(FILE_NAME_PREFIX + podUid + ".workers");
     }

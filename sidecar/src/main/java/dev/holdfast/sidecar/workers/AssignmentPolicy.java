@@ -80,6 +80,6 @@ sealed interface AssignmentPolicy permits LeaderAssignmentPolicy, WhenHeldAssign
         return true;
     }
 
-    /** Called for each crash that follows another recent one. */
+    /** Called for each worker crash that follows another one within ten minutes. */
     default void onCrashLoop() {}
 }

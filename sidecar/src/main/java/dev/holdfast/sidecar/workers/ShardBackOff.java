@@ -199,9 +199,9 @@ final class ShardBackOff {
     }
 
     /**
-     * Ends the states that no longer apply. The pod stops reporting itself as failing once that period is over. A
-     * backoff for lack of a worker ends as soon as the pod has a worker, or no other pod shares the shards. Returns
-     * whether that backoff is still running.
+     * Ends the failure report and the no-worker backoff when they no longer apply. The pod stops reporting itself as
+     * failing once that period is over. A backoff for lack of a worker ends as soon as the pod has a worker, or no
+     * other pod shares the shards. Returns whether that backoff is still running.
      */
     boolean update(boolean hasWorker) {
         if (reportAsFailingUntilNanos != 0 && host.now() >= reportAsFailingUntilNanos) {

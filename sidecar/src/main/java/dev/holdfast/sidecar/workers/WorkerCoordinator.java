@@ -101,8 +101,8 @@ public class WorkerCoordinator {
         /** A Leader lock. A term that has lost its worker ends as soon as another worker or pod wants the lock. */
         LEADER,
         /**
-         * A Leader lock in a {@code WhenHeld} pod. A term that has lost its worker is continued by another worker of
-         * this pod, because the pod's containers would keep running without the lock.
+         * A Leader lock in a pod with the start policy {@code WhenHeld}. A term that has lost its worker is continued
+         * by another worker of this pod, because the pod's containers would keep running without the lock.
          */
         WHEN_HELD,
         /** A Shards lock. A term that has lost its worker ends at once. */
@@ -455,7 +455,7 @@ public class WorkerCoordinator {
         return own.isPresent();
     }
 
-    /** Records that a worker wants no more shards. Returns whether it was this pod's last worker. */
+    /** Records that a worker wants no more shards. Returns true if no other worker of this pod is still active. */
     public boolean removeShardWorker(String id) {
         setWantsNewTerm(id, false);
         getOrCreateWorker(id).hasAnnouncedStopOfShardWork = true;
@@ -645,7 +645,10 @@ public class WorkerCoordinator {
         }
     }
 
-    /** Starts the hand-over of a term. If its worker expired and may still work, {@code lockDelay} applies. */
+    /**
+     * Starts the hand-over of a term. If the term's worker has stopped polling and may still be working, the next
+     * holder must wait for {@code lockDelay}.
+     */
     void handOverTerm(TermAssignment assignment) {
         assignment.term.handOver(assignment.phase == Phase.EXPIRED);
         assignment.phase = Phase.ENDED;
