@@ -36,7 +36,10 @@ final class Claim {
     private final AtomicLong lastSequenceNumber = new AtomicLong();
     private boolean sawReplacedServer;
 
-    /** The Redis nodes that may have stored a lock record for this acquisition, and therefore need a release. */
+    /**
+     * The Redis nodes that may have stored a lock record for this acquisition, so that a failed release must be retried
+     * on them.
+     */
     private final BitSet nodesThatMayNeedRelease = new BitSet(0);
 
     /** The Redis nodes that did not respond to a request of this acquisition, and may still execute it at any time. */
@@ -184,9 +187,10 @@ final class Claim {
     }
 
     /**
-     * Whether the vote of {@code server} is void, because {@code witness} lists a different server for the same node
-     * index. There is one exception: if the witness lists an older server and has itself been replaced, its list is
-     * merely outdated.
+     * Whether the vote of {@code server} must be ignored, because another voting server, {@code witness}, lists a
+     * different member for its node index. That does not apply if the witness lists an older member and has itself been
+     * replaced, so that its list is merely outdated, or if it lists no members because an older version of Holdfast let
+     * it vote.
      */
     private boolean doesWitnessReportServerReplaced(@Nullable Voter witness, @Nullable Voter server) {
         if (witness == null || server == null || witness.place() == server.place()) {

@@ -171,8 +171,8 @@ public final class Contender {
     }
 
     /**
-     * Whether this process could acquire the lock now, ignoring any backoff. If there is also a {@link #holder}, that
-     * holder has not renewed for a whole lease.
+     * Whether this contender is waiting and could acquire the lock now, ignoring any backoff. If there is also a
+     * {@link #holder}, the lock has several slots, or that holder has not renewed for a whole lease.
      *
      * @hidden
      */

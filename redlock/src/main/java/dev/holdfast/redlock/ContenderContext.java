@@ -32,8 +32,8 @@ final class ContenderContext {
     private final Map<String, RecordWatch> recordWatchesBySlotName = new LruMap<>(8192);
 
     /**
-     * For each queued waiter, a function that polls the node with a given index. Sorted by waiter id, which is the
-     * queue order.
+     * For each waiter in a queue on Redis, a function that polls the Redis node with a given index. Sorted by waiter
+     * id, which is the queue order.
      */
     private final Map<String, IntConsumer> pollersByWaiterId = new TreeMap<>();
 

@@ -131,8 +131,8 @@ final class Engine {
     }
 
     /**
-     * Runs a task after all earlier ones, on this thread or on the thread that is already running tasks. An exception
-     * in the task closes the engine.
+     * Runs a task after all earlier ones: on this thread, on the thread that is already running tasks, or on the timer
+     * thread if there is a backlog. An exception in the task closes the engine.
      */
     void run(Runnable task) {
         serialExecutor.add(() -> {
@@ -275,7 +275,10 @@ final class Engine {
         return congestionMonitor.quorumQueueingDelayNanos(now());
     }
 
-    /** Whether the node has stopped responding. See {@link CongestionMonitor#isFailing}. */
+    /**
+     * Whether the node's last request failed, or the node has stopped responding. See
+     * {@link CongestionMonitor#isFailing}.
+     */
     boolean isFailing(int node) {
         return congestionMonitor.isFailing(node, now());
     }

@@ -331,7 +331,10 @@ public final class Lease implements AutoCloseable {
 
     // The methods below run in engine tasks.
 
-    /** Starts the automatic renewals. {@code maxHold} starts only with {@link #markDeliveredToCaller}. */
+    /**
+     * Starts the automatic renewals. The lock's {@code maxHold} limit counts from the later call of
+     * {@link #markDeliveredToCaller}.
+     */
     void startRenewing(Consumer<LeaseEvent> events) {
         listener = events;
         renewer.start();

@@ -15,7 +15,10 @@ import org.jspecify.annotations.Nullable;
  */
 final class LeaseRenewer {
 
-    /** The loss of a lease is reported this long before its validity ends, so that the report is never late. */
+    /**
+     * The loss of a lease is reported this long before its validity ends, so that a slightly late timer does not delay
+     * the report beyond that end.
+     */
     private static final long EARLY_LOSS_REPORT_MARGIN_NANOS = 5_000_000;
 
     private final Engine engine;

@@ -35,7 +35,10 @@ final class LeaseState {
     final Claim claim;
     final long token;
 
-    /** The timing that a quorum has acknowledged. {@link Claim#timing} is the one for the next request. */
+    /**
+     * The lease duration and renewal intervals that a quorum has acknowledged. The next request uses
+     * {@link Claim#timing}, which may be longer.
+     */
     volatile LeaseTiming timing;
 
     private final Engine engine;
@@ -175,14 +178,17 @@ final class LeaseState {
     }
 
     /**
-     * Returns the nanoseconds until the granted validity expires. Once this has returned 0 or less, {@link #extendGrantedValidity}
-     * has no effect.
+     * Returns the nanoseconds until the validity granted to the application expires. Once it has expired,
+     * {@link #extendGrantedValidity} no longer extends it.
      */
     synchronized long remainingGrantedValidityNanos(Tick now) {
         return engine.rules.remainingGrantedValidityNanos(grantedValidity.validUntil(), now);
     }
 
-    /** Whether the saved lease now belongs to the next process. See {@link SavedLeases#close}. */
+    /**
+     * Whether this process has closed its lease file with this lease still in it, so that only the next process may
+     * renew or release the lease. See {@link SavedLeases#close}.
+     */
     boolean isLeftToNextProcess() {
         LeaseFile.FileEntry own = fileEntry;
         return own != null && own.isLeftToNextProcess();

@@ -87,7 +87,10 @@ final class QueuedWaiter implements LocalWaitQueue.Waiter {
     /** Whether the waiter has no timeout, so that its polls may be throttled during congestion. */
     private final boolean waitsWithoutTimeout;
 
-    /** A single instance, so that {@link CongestionThrottle} queues it only once. */
+    /**
+     * The task that polls the Redis nodes. It is stored in a field so that {@link CongestionThrottle} recognizes the
+     * same instance, and queues it only once.
+     */
     private final Runnable syncWithNodes = this::syncWithNodes;
 
     private final Observer observer;
@@ -119,10 +122,15 @@ final class QueuedWaiter implements LocalWaitQueue.Waiter {
     private final BitSet nodesWithFailedPoll = new BitSet(0);
     private @Nullable Tick lastOutageAt;
 
-    /** The nodes that have reported the rank since {@link #refreshRank}. */
+    /**
+     * The Redis nodes that have reported this waiter's rank in the queue since the last call of {@link #refreshRank}.
+     */
     private BitSet nodesWithFreshRank = new BitSet(0);
 
-    /** For each node, when its last notification arrived if that was a renewal; otherwise null. */
+    /**
+     * For each Redis node, when it notified this waiter that the lock's holder had renewed; null unless its latest
+     * notification was such a renewal.
+     */
     private final @Nullable Tick[] lastRenewalNotificationAtByNode;
 
     /** When a notification of a new holder last moved this waiter forward in the queue. */

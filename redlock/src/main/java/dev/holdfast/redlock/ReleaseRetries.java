@@ -24,7 +24,9 @@ final class ReleaseRetries {
      */
     static final int MAX_PENDING_RELEASES = 4096;
 
-    /** As many releases as fit into one call to a Redis node. */
+    /**
+     * The maximum number of release retries in flight to a responding Redis node. That many fit into one script call.
+     */
     private static final int MAX_IN_FLIGHT = 64;
 
     private static final long MAX_BACKOFF_NANOS = Duration.ofMillis(250).toNanos();

@@ -25,8 +25,8 @@ import org.jspecify.annotations.Nullable;
 final class RequestBatcher {
 
     /**
-     * The number of requests that fit into one call to a Redis node. The limit also keeps tasks short, and batches
-     * spread over time.
+     * The maximum number of renewals and polls in one batch. That many requests fit into one call to a Redis node. The
+     * limit also keeps tasks short, and batches spread over time.
      */
     static final int MAX_BATCH_SIZE = 64;
 

@@ -322,9 +322,14 @@ class SafetyRules {
     }
 
     /**
-     * Whether a server's votes must not count because another voter still lists a member with a smaller epoch for its
-     * node index. Epochs restart when most nodes lose their data, so the smaller epoch may in fact be the newer one. A
-     * voter that began to vote under an older version of Holdfast is exempt if it lists no member there.
+     * Whether a server's votes must be ignored because another voting server does not list it as a member yet, but
+     * lists a member with a smaller epoch for that node index. Epochs restart when most nodes lose their data, so the
+     * smaller epoch may in fact be the newer one. The exception is another voter that lists neither itself nor a member
+     * for that index, because it began to vote under a version of Holdfast without member lists.
+     *
+     * @param server the server whose votes are in question
+     * @param recorded the member that the other voter lists for that server's node index
+     * @param voter the other voter's entry for itself
      */
     boolean isMembershipUnconfirmed(Member server, Member recorded, Member voter) {
         return recorded.turn() < server.turn()

@@ -203,7 +203,10 @@ public final class SavedLeases implements AutoCloseable {
         }
     }
 
-    /** Removes and returns the matching leases of earlier processes. They stay in the file. */
+    /**
+     * Returns the matching leases of earlier processes, and removes them from the in-memory list so that only one
+     * caller gets them. They stay in the file.
+     */
     synchronized List<LoadedLease> take(Predicate<SavedLease> which) {
         List<LoadedLease> taken = new ArrayList<>();
         loadedLeases.removeIf(loadedLease -> which.test(loadedLease.lease) && taken.add(loadedLease));

@@ -109,7 +109,10 @@ public final class Sights {
         return nodeIndexes().filter(place -> place != excluded.place()).boxed().flatMap(place -> voter(place).stream());
     }
 
-    /** Whether another voting server lists a newer server as the member at this server's node index. */
+    /**
+     * Whether another voting server lists a different member for this server's node index, with the same or a later
+     * membership epoch.
+     */
     private boolean isReplaced(Voter server) {
         return otherVoters(server)
                 .anyMatch(other ->

@@ -56,7 +56,9 @@ final class SlotContender {
     /** How often a refusal that may be spurious is retried after the timeout. See {@link #isPossiblySpuriousRefusal}. */
     private static final int MAX_SPURIOUS_REFUSAL_RETRIES = 5;
 
-    /** The delay before the first retry of an uncertain refusal, without jitter. It doubles with each retry. */
+    /**
+     * The delay before the first retry of a refusal that may be spurious, without jitter. It doubles with each retry.
+     */
     private static final long INITIAL_RETRY_DELAY_NANOS = Duration.ofMillis(50).toNanos();
 
     private final ContenderContext contenderContext;
@@ -82,7 +84,7 @@ final class SlotContender {
     // Only engine tasks write the fields below.
     private final WaitPolicy waitPolicy;
 
-    /** Whether the contender waits without a timeout. Its attempts are then throttled during congestion. */
+    /** Whether the caller waits indefinitely. The contender's attempts are then throttled during congestion. */
     private final boolean waitsWithoutTimeout;
 
     private final long queueArrivalWallMicros;
@@ -96,7 +98,7 @@ final class SlotContender {
     private @Nullable Lease lease;
     private Acquisition lastRefusal = new Acquisition.Cancelled();
 
-    /** The timer of the next evaluation or retry. */
+    /** The timer that next checks whether to attempt the lock, or that retries after a refusal that may be spurious. */
     private Environment.@Nullable Timer nextActionTimer;
 
     private Environment.@Nullable Timer timeoutTimer;
@@ -395,7 +397,7 @@ final class SlotContender {
         }
     }
 
-    /** Decides whether a waiting contender makes an attempt now, stops, or schedules another evaluation. */
+    /** Decides whether a waiting contender tries to acquire the lock now, gives up, or checks again later. */
     private void evaluateNextAttempt() {
         if (state != State.WAITING) {
             return;

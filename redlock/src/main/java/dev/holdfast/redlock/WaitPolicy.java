@@ -183,7 +183,10 @@ sealed interface WaitPolicy {
      */
     final class WhileHolderOverdue extends WhileHolderSeemsCrashed {
 
-        /** Whether the first holder's entry stayed unchanged for a whole lease, so that its lease has expired. */
+        /**
+         * Whether the lock record of the first holder seen during this wait stayed unchanged for a whole lease, so that
+         * its lease has expired.
+         */
         private boolean firstHolderExpired;
 
         private WhileHolderOverdue(Environment environment, LeaseTiming timing, Tick startedAt) {

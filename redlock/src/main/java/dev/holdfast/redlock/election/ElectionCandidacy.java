@@ -26,7 +26,10 @@ final class ElectionCandidacy {
     private Duration campaignBackoff = Duration.ZERO;
     private Tick backoffStartedAt;
 
-    /** Whether this process will not try to acquire the lock for longer than {@link #DEFAULT_BACKOFF} from now. */
+    /**
+     * Whether more than {@link #DEFAULT_BACKOFF} is left of the backoff, during which this process does not try to
+     * acquire the lock.
+     */
     private volatile boolean isInLongBackoff;
 
     private @Nullable Contender campaigningContender;

@@ -101,7 +101,7 @@ class ElectionState {
      */
     private static final Duration SUCCESSOR_RESERVATION_DURATION = Duration.ofMillis(800);
 
-    /** How often a hand-over that is waiting for an unresponsive worker checks whether it must keep waiting. */
+    /** How often a hand-over that is waiting for a worker to stop checks whether it must keep waiting. */
     private static final Duration WORKER_CHECK_INTERVAL = Duration.ofMillis(250);
 
     final Redlock redlock;
@@ -113,7 +113,10 @@ class ElectionState {
     private final List<Function<ElectionEvent, CompletableFuture<?>>> listeners = new CopyOnWriteArrayList<>();
     private volatile Optional<CompletableFuture<Boolean>> resumeResult = Optional.empty();
 
-    /** Completes when a hand-over may release the lease. See {@link Election#stop(CompletionStage)}. */
+    /**
+     * Delays the release at the end of a hand-over until the application has exited. It is already complete unless
+     * {@link Election#stop(CompletionStage)} was called.
+     */
     private volatile CompletionStage<?> releaseAllowedFuture = CompletableFuture.completedFuture(null);
 
     private volatile Predicate<Lease> termStartGuard = _ -> true;
@@ -137,7 +140,10 @@ class ElectionState {
     private volatile boolean isSuspended;
     private volatile boolean isApplicationSupervised;
 
-    /** False while this election is for a shard that the pod has given up. Always true for other locks. */
+    /**
+     * False while this election is for a shard that the pod does not want, so that it neither campaigns nor watches the
+     * lock. Always true for locks without shards.
+     */
     private boolean isCampaignEnabled = true;
 
     private boolean wasSupervisedAtTermEnd;
@@ -267,7 +273,10 @@ class ElectionState {
         return CompletableFuture.completedFuture(false);
     }
 
-    /** The result of {@link #resume}; empty unless it has found a saved term. */
+    /**
+     * A future of whether the term that an earlier process saved was resumed; empty unless {@link #resume} has found
+     * such a term.
+     */
     Optional<CompletableFuture<Boolean>> resumeResult() {
         return resumeResult;
     }

@@ -33,7 +33,9 @@ final class ShardPlanExecutor {
      */
     private final String[] successorPodByShard;
 
-    /** For each shard, when the plan last made this pod its owner or a standby. */
+    /**
+     * For each shard, when the plan last made this pod its owner, or its standby while the shard was not about to move.
+     */
     private final @Nullable Tick[] lastAssignedToThisPodAt;
 
     /** Adopts the shards that this pod already holds, and keeps the elections of all other shards idle. */

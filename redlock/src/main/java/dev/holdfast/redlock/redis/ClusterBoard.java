@@ -70,7 +70,8 @@ public final class ClusterBoard {
     }
 
     /**
-     * The ownership of this cluster's name on the Redis nodes.
+     * Whether this cluster or a clone with the same name owns the cluster name on the Redis nodes, or whether that is
+     * undecided.
      *
      * @hidden
      */
@@ -91,7 +92,8 @@ public final class ClusterBoard {
         record Taken(String identity) implements Name {}
 
         /**
-         * The ownership is undecided, because too few Redis nodes have responded or they have no report yet.
+         * It is undecided which cluster owns the name, because too few Redis nodes have responded or they have no
+         * report yet.
          *
          * @hidden
          */

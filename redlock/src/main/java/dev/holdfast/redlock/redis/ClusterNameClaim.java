@@ -28,7 +28,10 @@ record ClusterNameClaim(
         Optional<String> rivalIdentity,
         Set<String> overwritableIdentities) {
 
-    /** The identity that stands for a Redis node without a report. */
+    /**
+     * The placeholder cluster identity for a Redis node that stores no report under this cluster's name, and for an
+     * unknown owner of that name.
+     */
     static final String NO_IDENTITY = "";
 
     /** Returns the initial state, in which no report has been read and the name's owner is unknown. */

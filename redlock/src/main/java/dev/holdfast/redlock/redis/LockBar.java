@@ -56,8 +56,8 @@ public final class LockBar {
     private static final double RENEWAL_OVERDUE_LEASE_FRACTION = 0.75;
 
     /**
-     * The number of slots that get a pause marker in a sharded lock. Other locks get markers only in their
-     * {@link Lock#MOST_HOLDERS} slots, because older versions would not remove any further markers.
+     * The maximum number of shards of a lock, each of which gets a pause marker. A lock without shards gets markers
+     * only in its {@link Lock#MOST_HOLDERS} slots, because older versions would not remove any further markers.
      */
     private static final int MAX_SHARDS = Long.SIZE;
 

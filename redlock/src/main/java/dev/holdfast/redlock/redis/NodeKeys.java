@@ -89,7 +89,10 @@ final class NodeKeys {
         return prefix + "copied";
     }
 
-    /** The key of the version number that {@link SharedNodes#raiseVersion} stores. */
+    /**
+     * The key of a version number of the operator's state, which only increases. The operator uses it to detect that
+     * the API server was restored from a backup. See {@link SharedNodes#raiseVersion}.
+     */
     String operatorStateVersionKey() {
         return prefix + "version";
     }

@@ -46,8 +46,9 @@ final class RedisLockNode implements LockNode {
     private static final int MAX_PIPELINE_DEPTH = 2;
 
     /**
-     * The maximum number of requests in one call, and of calls in flight. This many requests, of up to 1.2 KB each, fit
-     * into the connection's send buffer, so a write does not block.
+     * The maximum number of requests in one call. It also limits the calls in flight when subscription commands and
+     * retries are sent. This many requests, of up to 1.2 KB each, fit into the connection's send buffer, so a write
+     * does not block.
      */
     private static final int MAX_BATCH_SIZE = 64;
 
@@ -92,7 +93,10 @@ final class RedisLockNode implements LockNode {
     private final ArrayDeque<NodeCall> callsInFlight = new ArrayDeque<>();
     private final Subscriptions subscriptions = new Subscriptions(this::subscribe, this::scheduleCallback);
     private @Nullable NodeConnection connection;
-    /** The handshake of the current connection, or of the last one while there is none. */
+    /**
+     * The handshake with the Redis server, which knows its {@code run_id} and why it may not vote. It belongs to the
+     * current connection, or to the last one while there is none.
+     */
     private Handshake handshake;
 
     private @Nullable AdmissionMarker admissionMarker;

@@ -49,8 +49,9 @@ public final class SharedQuarantine implements AutoCloseable {
     private final Map<String, Redlock> enginesByUid = new HashMap<>();
     private final IntConsumer quarantinesEndedByWallClockListener;
     /**
-     * The sum of {@link NodeStatus#recoveredByClock} over the open engines, as of the last report to
-     * {@link #quarantinesEndedByWallClockListener}.
+     * How many quarantines the open engines had ended with fencing tokens taken from the wall clock
+     * ({@link NodeStatus#recoveredByClock}), when the listener was last notified. The next notification reports only
+     * the increase.
      */
     private int reportedQuarantinesEndedByWallClock;
 
@@ -128,8 +129,9 @@ public final class SharedQuarantine implements AutoCloseable {
     }
 
     /**
-     * Closes the engines of all node sets except the given ones. It also reports how much
-     * {@link NodeStatus#recoveredByClock} has grown, because a closed engine's count would be lost.
+     * Closes the engines of all node sets except the given ones. It also reports how many more quarantines have ended
+     * with fencing tokens taken from the wall clock ({@link NodeStatus#recoveredByClock}), because a closed engine's
+     * count would be lost.
      */
     private void closeEnginesExcept(Set<String> uids) {
         int total = 0;

@@ -82,8 +82,9 @@ final class Timeouts {
     }
 
     /**
-     * Whether requests should not time out yet if a reply has arrived but is still unread. The delay is then not the
-     * Redis node's fault: the reader thread may be starved of CPU while the timers still run.
+     * Whether request timeouts may be postponed if a reply has arrived but is still unread. The delay is then not the
+     * Redis node's fault: the reader thread may be starved of CPU while the timers still run. True only while the node
+     * has seemed silent for longer than the base check interval, and for less than three seconds.
      */
     boolean mayDeferTimeoutsForUnreadReply(Tick now) {
         long silent = unresponsiveStopwatch.elapsedNanos(now);
