@@ -168,8 +168,8 @@ final class ClaimTracker {
 
     /**
      * Forgets the observed renewals of unreported leases once they are older than a lease duration (at least {@link
-     * #MIN_TIME_TO_KEEP_TRAFFIC_AFTER_RENEWAL}), so that those pods lose their traffic. Returns whether the result of {@link #storeReportsAndDropStaleClaims}
-     * has changed.
+     * #MIN_TIME_TO_KEEP_TRAFFIC_AFTER_RENEWAL}), so that those pods lose their traffic. Returns whether it forgot any,
+     * in which case the lock must be reconciled again.
      */
     synchronized boolean forgetOldRenewalsOfUnreportedLeases(long now) {
         return lastRenewalSeenNanosByPod
@@ -222,10 +222,12 @@ final class ClaimTracker {
     }
 
     /**
-     * Processes the result of a read that reached a quorum.
+     * Compares the pods' reports with the result of a Redis read that reached a quorum. Records new mismatches as
+     * suspected, and confirms those that have outlasted their grace period.
      *
-     * @param before the result of {@link #beginRedisRead}
-     * @return whether the result of {@link #storeReportsAndDropStaleClaims} has changed
+     * @param before the leases that the pods reported when the read began
+     * @return whether the confirmed stale claims, the unreported holders, or those of them that still renew have
+     *     changed, so that the lock must be reconciled again
      */
     synchronized boolean completeRedisRead(ReportSnapshot before, LockEntriesSnapshot.LockSlots stored, long now) {
         long began = lastReadStartNanos.orElseThrow();
@@ -263,8 +265,8 @@ final class ClaimTracker {
     }
 
     /**
-     * Finds the pods with a lease on Redis that they reported neither before the read nor since. Returns their
-     * {@link UnreportedLease#sequenceNumberSum} by pod name.
+     * Finds the pods with a lease on Redis that they reported neither before the read nor since. Returns, by pod name,
+     * the sum of those leases' sequence numbers, which changes with each renewal.
      */
     private Map<String, Long> findUnreportedLeases(ReportSnapshot before, LockEntriesSnapshot.LockSlots stored) {
         Map<String, String> podsByHolder = new HashMap<>();

@@ -191,7 +191,7 @@ record DegradedCondition(String reason, String message, List<String> affectedPod
         return statusHasAnyReason(lock, Set.of(REASON_RUNS_WITHOUT_LOCK));
     }
 
-    /** Whether the lock's status has one of these reasons. */
+    /** Whether any condition in the lock's status has one of these reasons. */
     static boolean statusHasAnyReason(DistributedLock lock, Set<String> reasons) {
         return Stream.ofNullable(lock.getStatus())
                 .flatMap(status -> Stream.ofNullable(status.conditions()))

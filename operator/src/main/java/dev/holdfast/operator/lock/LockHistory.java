@@ -50,8 +50,8 @@ final class LockHistory {
 
     /**
      * Returns the holders that have newly acquired the lock, which means that no earlier status has shown their lease.
-     * Leases are compared by token, because a sidecar that resumes a lease reports a new time but the same token. See
-     * {@link #nextHistory} for the parameters.
+     * Leases are compared by token, because a sidecar that resumes a lease reports a new time but the same token. The
+     * first two arguments are the history and the holders of the previous status.
      */
     static List<Holder> newlyAcquiredHolders(List<Turn> before, List<Holder> previousHolders, List<Holder> holders) {
         return holders.stream()

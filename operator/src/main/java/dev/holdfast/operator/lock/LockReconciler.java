@@ -141,8 +141,8 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
     }
 
     /**
-     * The number of locks with a {@code WhenHeld} pod that runs without holding the lock. It is 0 on a standby replica
-     * of the operator.
+     * The number of locks with a pod that runs without holding the lock, although its start policy is {@code WhenHeld}.
+     * It is 0 on a standby replica of the operator.
      */
     public int countLocksWithPodsRunningWithoutLock() {
         return locksWithPodsRunningWithoutLock.count();

@@ -284,7 +284,10 @@ final class LockReconciliation {
         return lockLayout;
     }
 
-    /** Releases the leases that the sidecars of terminated pods could not release. */
+    /**
+     * Releases on Redis the last leases of terminated pods, in case their sidecars could not. Does nothing without a
+     * quorum.
+     */
     private void releaseLeasesOfTerminatedPods(NodeSetResolution nodes) {
         if (nodes instanceof NodeSetResolution.Ready ready && ready.hasQuorum() && nodeSet.isPresent()) {
             dependencies
@@ -449,8 +452,8 @@ final class LockReconciliation {
     }
 
     /**
-     * Removes the pause marker so that the Redis nodes grant the lock again. If the lock is still paused, schedules the
-     * next step of the pause instead.
+     * Removes the pause marker so that the Redis nodes grant the lock again, but only if the status was written
+     * successfully. If the lock is still paused, schedules the next step of the pause instead.
      */
     private void resumeUnlessPaused(
             NodeSetResolution nodes,

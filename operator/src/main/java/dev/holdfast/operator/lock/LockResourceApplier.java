@@ -48,7 +48,11 @@ final class LockResourceApplier {
     private final ManagedResources<RoleBinding, DistributedLock> roleBindings =
             new ManagedResources<>(RoleBinding.class, LockResources::isSidecarBinding);
 
-    /** Creates the applier. The constructor of {@link LockReconciler} describes the parameters. */
+    /**
+     * Creates the applier of a lock's Kubernetes objects. Before it changes the Secret of a lock on the cluster-wide
+     * node set, it calls the given callback to make the quarantine of restarted Redis nodes long enough for the leases
+     * of the old and the new Secret.
+     */
     LockResourceApplier(
             DedicatedNodeSetCreator dedicatedNodeSetCreator,
             PodPatches patches,
@@ -64,7 +68,10 @@ final class LockResourceApplier {
         return EventSourceUtils.dependentEventSources(context, secrets, services, endpointSlices, roleBindings);
     }
 
-    /** Applies the Secret, the RoleBindings and the Service. */
+    /**
+     * Creates or updates the lock's Secret, RoleBinding and Service, and creates its dedicated node set if it requests
+     * one that is missing. The Secret is written only if the lock's Redis nodes are resolved.
+     */
     void apply(
             DistributedLock lock,
             Optional<Secret> existingSecret,

@@ -49,10 +49,10 @@ final class LockResources {
      */
     private static final String COMPONENT_LABEL = "app.kubernetes.io/component";
 
-    /** The Secret's annotation that stores {@link LockLayout#maxHeldLeaseDuration}. */
+    /** The annotation on a sharded lock's Secret that stores the longest lease duration that a pod may still hold. */
     private static final String MAX_HELD_LEASE_DURATION_ANNOTATION = "holdfast.dev/longest-lease";
 
-    /** The Secret's annotation that stores {@link SidecarCompatibility#incompatibleImage}. */
+    /** The annotation on a lock's Secret that stores the image of a sidecar that has rejected the lock file. */
     private static final String INCOMPATIBLE_SIDECAR_IMAGE_ANNOTATION = "holdfast.dev/older-sidecar";
 
     private static final String HOLDER_COMPONENT_LABEL_VALUE = "holder";
@@ -121,8 +121,8 @@ final class LockResources {
     }
 
     /**
-     * Reads back the maximum lease duration that {@link #configurationSecret} stored in this Secret. Empty if it is absent or
-     * invalid.
+     * Returns the longest lease duration that a pod may still hold, as recorded in an annotation of this Secret. Empty
+     * if it is absent or invalid.
      */
     static Optional<Duration> recordedMaxLeaseDuration(Secret secret) {
         return Optional.ofNullable(secret.getMetadata().getAnnotations().get(MAX_HELD_LEASE_DURATION_ANNOTATION))

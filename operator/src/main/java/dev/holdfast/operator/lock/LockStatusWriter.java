@@ -53,7 +53,10 @@ final class LockStatusWriter {
         this.wallClock = wallClock;
     }
 
-    /** Updates the status of a lock that has no Secret. */
+    /**
+     * Updates the status if it has changed, for a lock that has no configuration Secret. Returns false if the lock has
+     * changed since it was read.
+     */
     boolean write(
             DistributedLock lock,
             NodeSetResolution nodes,

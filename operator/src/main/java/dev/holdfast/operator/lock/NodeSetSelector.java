@@ -36,7 +36,10 @@ final class NodeSetSelector {
     private final SharedSets sharedSets;
     private final NodeSetMigration migration;
 
-    /** Creates the selector. The constructor of {@link LockReconciler} describes the parameters. */
+    /**
+     * Creates the selector. The given function returns the Redis nodes that a namespace uses in the cluster-wide node
+     * set, and may block.
+     */
     NodeSetSelector(
             KubernetesClient client,
             NodeSetSettings nodeSetSettings,
@@ -51,7 +54,7 @@ final class NodeSetSelector {
     }
 
     /**
-     * Returns the Redis nodes that the lock may use, or the reason to wait. Applies all rules except
+     * Returns the Redis nodes that the lock may use, or the reason to wait. Does not apply the multi-cluster checks of
      * {@link SharingRules}. May block if the lock uses the cluster's Redis.
      *
      * @param configuration the configuration that the lock's sidecars read last

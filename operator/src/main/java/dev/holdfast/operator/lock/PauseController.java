@@ -73,7 +73,8 @@ final class PauseController {
     private static final Duration LEFTOVER_PAUSE_MARKER_CHECK_DELAY = Duration.ofSeconds(3);
 
     /**
-     * The state of a lock is discarded after this idle time. A lock that still exists is reconciled much more often.
+     * A lock's in-memory pause state is discarded after it has been unused for this long. A lock that still exists is
+     * reconciled much more often.
      */
     private static final Duration IDLE_STATE_TTL = Duration.ofMinutes(10);
 
@@ -182,9 +183,9 @@ final class PauseController {
     }
 
     /**
-     * Whether a holder may soon release the lock, so that an older sidecar could acquire it before the pause marker is
-     * set. A holder that is never asked to hand over, such as a Job's pod with {@code WhenHeld}, may keep the lock for
-     * hours. It therefore counts only while another pod is campaigning.
+     * Whether a holder may soon release the lock, so that a sidecar of an older version could acquire it before the
+     * pause marker is set. A holder that is never asked to hand over, such as a Job's pod with the start policy {@code
+     * WhenHeld}, may keep the lock for hours. It therefore counts only while another pod is campaigning.
      */
     private static boolean mayAnyHolderReleaseLockSoon(List<ActiveLease> leases, LockHolders pods) {
         return leases.stream()

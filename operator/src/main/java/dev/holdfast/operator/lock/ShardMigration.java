@@ -45,7 +45,7 @@ final class ShardMigration {
      */
     static final String REASON_MODE_CHANGING = "ModeChanging";
 
-    /** The condition reasons that a lock's status has while {@link LockLayout#isMigrating} is true. */
+    /** The condition reasons that a lock's status has during a change of its shard count, mode or Redis nodes. */
     static final Set<String> MIGRATION_REASONS =
             Set.of(REASON_SHARD_COUNT_CHANGING, REASON_MODE_CHANGING, Waiting.NODE_SET_REPLACED);
 
@@ -115,7 +115,7 @@ final class ShardMigration {
      * Decides which Redis nodes and which shard count the lock's configuration may contain now.
      *
      * @param configuration the configuration that the sidecars read last; empty if there was none, or if it was deleted
-     * @param recorded the {@link LockLayout#maxHeldLeaseDuration} that was stored with that configuration
+     * @param recorded the longest lease duration that a pod may still hold, as stored with that configuration
      */
     LockLayout decideLayout(
             DistributedLock lock,

@@ -118,7 +118,8 @@ record SuspendedCondition(boolean isConfirmed, String reason, String message) {
 
     /**
      * Whether the pod's containers would keep running if it lost a lock, so that the operator must not take the lock
-     * away. That applies to a pod with {@code WhenHeld} but without {@code on-lost: Stop}.
+     * away. That applies to a pod with {@code holdfast.dev/start: WhenHeld} but without {@code holdfast.dev/on-lost:
+     * Stop}.
      */
     static boolean wouldKeepRunningWithoutLock(Pod pod) {
         Map<String, String> annotations = pod.getMetadata().getAnnotations();

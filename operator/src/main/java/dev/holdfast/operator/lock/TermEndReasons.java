@@ -232,7 +232,7 @@ record TermEndReasons(DistributedLockSpec spec, LockHolders pods, Instant now) {
                 .isPresent();
     }
 
-    /** The pod's condition, if its own sidecar, and not the operator, has set it to false. */
+    /** The pod's condition for this lock, if its own sidecar, and not the operator, has set it to false. */
     private Optional<PodCondition> notHeldConditionSetBySidecar(Pod pod) {
         return LockHolders.lockConditionOf(pods.lockName(), pod)
                 .filter(condition -> condition.getStatus().equals("False")

@@ -35,8 +35,9 @@ final class TrafficRouter {
     static final Duration UNREACHABLE_MARK_TTL = Duration.ofMinutes(3);
 
     /**
-     * The interval at which an unsettled routing is checked again. Unreachable pods are also marked again in Redis at
-     * this interval, because a Redis node or the pod may have missed the earlier write.
+     * The interval at which a lock's routing is recomputed while it can change without any pod changing. Unreachable
+     * pods are also marked again in Redis at this interval, because a Redis node or the pod may have missed the earlier
+     * write.
      */
     private static final Duration RECHECK_INTERVAL = Duration.ofSeconds(10);
 
@@ -113,7 +114,7 @@ final class TrafficRouter {
 
     /**
      * Marks the lock's unreachable pods in Redis, and removes the marks of the others. Returns whether any reachable
-     * pod stays marked because of {@link #UNREACHABLE_MARK_RETENTION_AFTER_OUTAGE}.
+     * pod stays marked for now, because all pods were recently unreachable at once.
      */
     private synchronized boolean syncUnreachableMarks(
             String uid, Optional<UnreachableMarker> given, Routing routing, int livePodCount) {

@@ -21,9 +21,9 @@ import java.util.function.LongSupplier;
 import java.util.stream.Collectors;
 
 /**
- * Records Events on pods with {@code WhenHeld} that say which holder they are waiting for. Otherwise their only Events
- * would be failures of the startup probe, from which the kubelet omits the sidecar's response. Thread-safe for
- * different locks.
+ * Records Events on pods that wait for a lock before they start (start policy {@code WhenHeld}), to say which pod holds
+ * it. Otherwise their only Events would be failures of the startup probe, from which the kubelet omits the sidecar's
+ * response. Thread-safe for different locks.
  */
 final class WaitingPodNotifier {
     static final String EVENT_REASON = "WaitingForLock";
@@ -43,7 +43,8 @@ final class WaitingPodNotifier {
     static final Duration EVENT_REPEAT_INTERVAL = Duration.ofMinutes(55);
 
     /**
-     * The state of a lock is discarded after this idle time. A lock that still exists is reconciled much more often.
+     * The record of a lock's sent Events is discarded after it has been unused for this long. A lock that still exists
+     * is reconciled much more often.
      */
     private static final Duration IDLE_STATE_TTL = Duration.ofMinutes(10);
 

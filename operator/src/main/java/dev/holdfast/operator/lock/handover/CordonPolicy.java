@@ -18,8 +18,8 @@ final class CordonPolicy implements HandoverPolicy {
     }
 
     /**
-     * For each pod of the lock, the time at which {@link CordonState#HANDOVER_DELAY_AFTER_CORDON_CHANGE} has passed since its Kubernetes node
-     * was last cordoned or uncordoned.
+     * For each pod of the lock, the end of the short delay before hand-overs that follows the last cordon or uncordon
+     * of its Kubernetes node.
      */
     static Stream<Instant> cordonChangeDelayEndTimes(Succession succession) {
         return succession.rankedPods().stream().map(pod -> pod.cordon().handoverAllowedAt());

@@ -16,9 +16,10 @@ import java.util.stream.Stream;
 /**
  * A pod of a lock, with the attributes that decide whether it should hold the lock.
  *
- * @param workloadUid see {@link Revisions#workloadUid}
+ * @param workloadUid the uid of its Deployment or StatefulSet, or an empty string if its revision is unknown
  * @param preferenceRank its rank according to the lock's {@code spec.prefer}; 0 is the best
- * @param wouldYieldLockAsUnused whether its sidecar would pass the lock on, because only the applications of other pods request it
+ * @param wouldYieldLockAsUnused whether its sidecar would pass the lock on, because only the applications of other pods
+ *     request it
  */
 record RankedPod(
         Pod pod,
@@ -92,7 +93,7 @@ record RankedPod(
                 .map(unready -> parseTimeOrCreationTime(Optional.ofNullable(unready.getLastTransitionTime())));
     }
 
-    /** Whether a container that has been restarted before is down again. */
+    /** Whether an application container of the pod has been restarted before and is not running now. */
     boolean isCrashLooping() {
         return Stream.ofNullable(pod.getStatus())
                 .flatMap(status -> status.getContainerStatuses().stream())
@@ -109,8 +110,8 @@ record RankedPod(
 
     /**
      * Since when the pod has been able to work, which is normally when its containers became ready. The condition
-     * {@code Ready} is of no use here, because a readiness gate keeps it false. With {@code WhenHeld}, the application
-     * cannot be ready before the pod holds the lock, so the start time of the sidecar is used.
+     * {@code Ready} is of no use here, because a readiness gate keeps it false. With the start policy {@code WhenHeld},
+     * the application cannot be ready before the pod holds the lock, so the start time of the sidecar is used.
      */
     Instant readySince() {
         Optional<String> time = startsWhenHeld()

@@ -11,10 +11,10 @@ import java.time.Duration;
 import java.util.Objects;
 
 /**
- * Evicts a holder with {@code WhenHeld} that ignores the hand-over request of a rollout. Its sidecar keeps the lock if
- * the application never polls it, while Kubernetes waits for the new pod, so the rollout would never finish. The
- * evicted pod releases the lock when it terminates, so the two pods never work at the same time. Thread-safe for
- * different locks.
+ * Evicts a holder with the start policy {@code WhenHeld} that ignores the hand-over request of a rollout. Its sidecar
+ * keeps the lock if the application never polls it, while Kubernetes waits for the new pod, so the rollout would never
+ * finish. The evicted pod releases the lock when it terminates, so the two pods never work at the same time.
+ * Thread-safe for different locks.
  */
 record RolloutHolderEvictor(KubernetesClient client, EventRecorder events, LeaseExpiryWait evictionTimers) {
     static final Duration POLL_INTERVAL = Duration.ofSeconds(5);
@@ -26,10 +26,10 @@ record RolloutHolderEvictor(KubernetesClient client, EventRecorder events, Lease
     private static final Duration MIN_WAIT_BEFORE_EVICTION = Duration.ofSeconds(30);
 
     /**
-     * Whether the holder should be evicted if it ignores this hand-over. This applies only to a holder with {@code
-     * WhenHeld} in a rollout. There is no eviction if the successor's sidecar has restarted, which happens when a pod
-     * cannot create its containers. Such a broken successor must not cause the eviction of one working pod after
-     * another.
+     * Whether the holder should be evicted if it ignores this hand-over. This applies only to a holder with the start
+     * policy {@code WhenHeld} in a rollout. There is no eviction if the successor's sidecar has restarted, which
+     * happens when a pod cannot create its containers. Such a broken successor must not cause the eviction of one
+     * working pod after another.
      */
     static boolean mayNeedEviction(Succession succession, PlannedHandover plannedHandover) {
         return plannedHandover.cause() == HandoverCause.ROLLOUT

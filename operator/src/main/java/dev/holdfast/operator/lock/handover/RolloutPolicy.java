@@ -14,8 +14,9 @@ import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
- * The rules of {@link HandoverCause#ROLLOUT}: moves a lock from a pod of an old revision to a pod of the newest revision of the
- * same workload. {@link RolloutHolderEvictor} evicts a holder with {@code WhenHeld} that ignores the request.
+ * The rules of {@link HandoverCause#ROLLOUT}: moves a lock from a pod of an old revision to a pod of the newest
+ * revision of the same workload. {@link RolloutHolderEvictor} evicts a holder with the start policy {@code WhenHeld}
+ * that ignores the request.
  */
 final class RolloutPolicy implements HandoverPolicy {
 

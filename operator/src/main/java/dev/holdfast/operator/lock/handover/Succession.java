@@ -268,7 +268,10 @@ public record Succession(
         return Collections.max(waits);
     }
 
-    /** When the backoff of the pod's {@link PodFailure} ends. Empty if it has none, or if this cause ignores it. */
+    /**
+     * When a pod that has failed as holder or successor may be named as successor again. Empty if it has no recorded
+     * {@link PodFailure}, or if this hand-over cause ignores that backoff.
+     */
     Optional<Instant> backoffEnd(RankedPod pod, HandoverCause cause) {
         return PodFailure.of(pods.lockName(), pod.pod())
                 .filter(HandoverPolicy.of(cause)::mustFailedPodWaitForBackoff)

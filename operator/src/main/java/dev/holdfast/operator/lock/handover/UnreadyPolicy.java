@@ -122,7 +122,10 @@ final class UnreadyPolicy implements HandoverPolicy {
         return turnedUnreadyInTermAt(succession, heldLease).isPresent();
     }
 
-    /** Implements {@link Succession#whyUnreadyHolderStays}. */
+    /**
+     * Explains why the lock stays with a holder whose containers are not ready, as a clause for a status message. Empty
+     * if the holder is ready or terminating, or if the lock is about to move.
+     */
     static Optional<String> whyHolderStays(Succession succession, HeldLease heldLease) {
         RankedPod holder = succession.holder(heldLease);
         if (holder.unreadySince().isEmpty()

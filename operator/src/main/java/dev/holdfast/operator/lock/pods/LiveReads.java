@@ -55,8 +55,9 @@ public class LiveReads {
     }
 
     /**
-     * Reads the lock's non-terminated pods again, the holders first. A pod is left out if it was deleted, was replaced
-     * by another one of the same name, or no longer names the lock.
+     * Reads up to {@link #MAX_POD_READS} of the lock's non-terminated pods again from the API server, the holders
+     * first. A pod is left out if it was deleted, was replaced by another one of the same name, or no longer names the
+     * lock.
      */
     public final LockHolders readPods(LockHolders cached) {
         List<Pod> current = new ArrayList<>(cached.allPods());

@@ -374,7 +374,7 @@ public record LockHolders(
                 .findAny();
     }
 
-    /** The message of the pod's condition, which is empty if the pod has no condition for this lock. */
+    /** The parsed message of the pod's condition for this lock, or an empty message if it has no such condition. */
     public static ConditionMessage conditionMessage(String lock, Pod pod) {
         return ConditionMessage.parse(
                 lockConditionOf(lock, pod).map(PodCondition::getMessage).orElse(""));
@@ -487,7 +487,7 @@ public record LockHolders(
                 .map(Instant::parse);
     }
 
-    /** Whether the pod takes part in the election. */
+    /** Whether the pod takes part in the election, which means that its sidecar runs and it is not being deleted. */
     public static boolean isCandidate(Pod pod) {
         return pod.getMetadata().getDeletionTimestamp() == null && isSidecarRunning(pod);
     }
@@ -518,7 +518,10 @@ public record LockHolders(
                 .anyMatch(container -> terminatedSince(Instant.EPOCH.toString(), container.getLastState()));
     }
 
-    /** Whether the pod's sidecar has exited with the code for an invalid configuration. */
+    /**
+     * Whether the pod's sidecar, in its current or its previous run, has exited with the code for an invalid
+     * configuration.
+     */
     public static boolean hasSidecarRejectedConfiguration(Pod pod) {
         return sidecarStatus(pod)
                 .flatMap(container -> Stream.of(container.getState(), container.getLastState()))
@@ -534,7 +537,10 @@ public record LockHolders(
                 .filter(container -> container.getName().equals(PodContract.SIDECAR));
     }
 
-    /** Whether the pod has {@code WhenHeld}, and its running sidecar has not yet let the application start. */
+    /**
+     * Whether the pod has the start policy {@code WhenHeld}, and its running sidecar has not yet let the application
+     * start.
+     */
     public static boolean isWaitingForLocks(Pod pod) {
         return annotationValues(pod, PodContract.START_ANNOTATION).anyMatch(Start.WhenHeld.name()::equals)
                 && isSidecarRunning(pod)

@@ -45,7 +45,10 @@ public final class PodPatches {
         this.wallClock = wallClock;
     }
 
-    /** Sets the holder label and the deletion cost on the pod if it is a holder, and otherwise removes them. */
+    /**
+     * Sets the lock's holder label and the deletion cost on the pod if it is a holder, and otherwise removes them. The
+     * deletion cost stays while the pod has another lock's holder label, or if a user has set it.
+     */
     public void setHolderLabel(String lock, Pod pod, boolean isHolder) {
         String label = PodContract.holderLabel(lock);
         var cost = deletionCostPatch(pod, label, isHolder);
