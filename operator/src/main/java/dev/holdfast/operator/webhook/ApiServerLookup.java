@@ -35,8 +35,8 @@ public final class ApiServerLookup implements AdmissionHandler.ClusterLookup {
     private final BooleanSupplier isOpenShift;
 
     /**
-     * Creates a lookup. The last three arguments implement {@link #hasPodsOnClusterNodeSet}, {@link #isUpgradedInstallation} and
-     * {@link #isOpenShift}.
+     * Creates a lookup that reads objects with this client. The other three arguments are non-blocking callbacks that
+     * answer {@link #hasPodsOnClusterNodeSet}, {@link #isUpgradedInstallation} and {@link #isOpenShift}.
      */
     public ApiServerLookup(
             KubernetesClient client,

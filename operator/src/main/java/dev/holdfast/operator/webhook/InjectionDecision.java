@@ -6,7 +6,7 @@ import java.util.Locale;
 /** The webhook's decision on a pod: inject the sidecar, skip the pod, or deny it. */
 sealed interface InjectionDecision {
 
-    /** Admit the pod with this JSON patch, and return the warnings to its creator. */
+    /** The decision to admit the pod with this JSON patch, and to return the warnings to its creator. */
     record Inject(List<PatchOperation> patch, List<String> warnings) implements InjectionDecision {
         public Inject {
             patch = List.copyOf(patch);

@@ -14,8 +14,10 @@ import java.util.Set;
  * @param enabledNamespaces the namespaces whose pods can get a sidecar; empty for all
  * @param hasClusterNodeSet whether the cluster-wide node set is enabled, which serves locks that name no node set
  * @param resumesLeasesAfterRestart whether sidecars save their leases, to resume them after a restart
- * @param autoCpu when the CPU request is derived from the pod. The request in {@code sidecarResources} is then the minimum
- * @param addsWaitContainer whether {@code WhenHeld} pods get {@code holdfast-wait}, which older images cannot run
+ * @param autoCpu when the CPU request is derived from the pod. The request in {@code sidecarResources} is then the
+ *     minimum
+ * @param addsWaitContainer whether pods with the start policy {@code WhenHeld} get the init container {@code
+ *     holdfast-wait}, which older images cannot run
  * @param pullSecrets the names of the image pull Secrets for the sidecar, in each pod's namespace
  */
 public record InjectionSettings(

@@ -35,7 +35,7 @@ import java.util.stream.Collectors;
 
 /**
  * Decides whether a new pod gets the sidecar, and builds the patch. The decision depends only on the pod, the settings
- * and the results of the lookup.
+ * and the cluster objects that it looks up, such as the pod's locks.
  */
 final class PodInjector {
     private static final String MIRROR_ANNOTATION = "kubernetes.io/config.mirror";

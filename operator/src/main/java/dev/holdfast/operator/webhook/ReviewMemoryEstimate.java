@@ -10,7 +10,8 @@ import java.nio.ByteBuffer;
 sealed interface ReviewMemoryEstimate {
 
     /**
-     * The memory needed by the largest review that stays within {@link #MAX_POD_LIST_ENTRIES} and the handler's token limit.
+     * The heap memory needed by the largest review that stays within the limits on pod spec list entries and on JSON
+     * tokens. Estimates are capped at this value.
      */
     long MAX_MEMORY_BYTES = 24L << 20;
 
@@ -20,7 +21,9 @@ sealed interface ReviewMemoryEstimate {
      */
     int MAX_POD_LIST_ENTRIES = 5000;
 
-    /** The JSON nesting depth of those entries: review, request, pod, spec, list. */
+    /**
+     * The JSON nesting depth of an entry in a pod spec's list, such as a container: review, request, pod, spec, list.
+     */
     int POD_LIST_ENTRY_DEPTH = 5;
 
     /** Heap bytes for each byte of the body: the raw bytes, the parser's characters and the resulting strings. */

@@ -56,7 +56,10 @@ final class SidecarResources {
         return chosen.build();
     }
 
-    /** Returns a patch that raises the pod-level requests to cover the injected containers; see {@link PodLevelResources}. */
+    /**
+     * Returns a patch that raises the pod-level requests to cover the injected containers. Only requests that the API
+     * server appears to have defaulted are raised; see {@link PodLevelResources}.
+     */
     static List<PatchOperation> podLevelRequestPatch(PodSpec pod, Container sidecar, Optional<Container> wait) {
         return Stream.of(ComputeResource.values())
                 .flatMap(resource -> new PodLevelResources(pod, resource)
@@ -211,8 +214,8 @@ final class SidecarResources {
      * Returns warnings if the pod-level resources leave too little for a new sidecar, or if the sidecar lowers the
      * pod's QoS class.
      *
-     * @param chartResources the resources that were passed to {@link #of}
-     * @param chosen the resources that it returned
+     * @param chartResources the sidecar resources that were configured, before they were adjusted to this pod
+     * @param chosen the resources that the sidecar actually gets
      */
     static List<String> warnings(
             Pod pod, ResourceRequirements chartResources, ResourceRequirements chosen, List<LimitRange> ranges) {

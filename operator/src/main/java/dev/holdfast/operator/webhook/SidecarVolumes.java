@@ -175,9 +175,9 @@ final class SidecarVolumes {
     }
 
     /**
-     * Projects a file that no process reads, but that marks the pod as {@code WhenHeld}. A copy made by {@code kubectl
-     * debug} may lose its annotations and its sidecar, but keeps its volumes. The admission policy
-     * {@code holdfast-pod-mistakes} uses this entry to reject such a copy.
+     * Projects a file that no process reads, but that marks the pod as having the start policy {@code WhenHeld}. A copy
+     * made by {@code kubectl debug} may lose its annotations and its sidecar, but keeps its volumes. The admission
+     * policy {@code holdfast-pod-mistakes} uses this entry to reject such a copy.
      */
     private static VolumeProjection startWhenHeldMarkerFileProjection() {
         return new VolumeProjectionBuilder()

@@ -20,8 +20,9 @@ import java.util.OptionalInt;
 import java.util.stream.IntStream;
 
 /**
- * Builds the init container that keeps a {@code WhenHeld} pod from starting even if the kubelet skips the sidecar's
- * startup probe. It runs after the sidecar, and exits once the pod holds its locks.
+ * Builds the init container that keeps a pod with the start policy {@code WhenHeld} from starting without its locks,
+ * even if the kubelet skips the sidecar's startup probe. It runs after the sidecar, and exits once the pod holds its
+ * locks.
  *
  * <p>Once this container has exited, the kubelet starts the application without waiting for the probe. A holder whose
  * containers cannot be created yet could then never hand over safely, because they might start later without the lock.
