@@ -69,7 +69,7 @@ record SidecarApiClient(int port) {
             return state.equals("NoQuorum");
         }
 
-        /** Whether the sidecar has a quorum and is not the leader. */
+        /** Whether the sidecar reports {@code Following} or {@code Serving}: it has a quorum and is not the leader. */
         boolean isStandingBy() {
             return state.equals("Following") || state.equals("Serving");
         }
