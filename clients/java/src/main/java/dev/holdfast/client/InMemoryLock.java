@@ -135,7 +135,7 @@ final class InMemoryLock {
         grantToNextWaiter();
     }
 
-    /** Runs {@code onChange} at the next hand-over. */
+    /** Sets the callback that runs each time a hand-over of this lock is requested. It replaces the previous one. */
     void setHandOverListener(Runnable onChange) {
         handOverListener = onChange;
     }

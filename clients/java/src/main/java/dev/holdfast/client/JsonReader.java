@@ -32,8 +32,8 @@ final class JsonReader {
     }
 
     /**
-     * A parsed JSON value: a scalar, an array or an object. A field that is absent or has another type reads as empty
-     * or 0.
+     * A parsed JSON value: a scalar, an array or an object. A field that is absent reads as empty or 0. So does a
+     * number that is not a non-negative integer.
      */
     record Value(String text, List<Value> items, Map<String, Value> fields) {
         private static final Value ABSENT = new Value("", List.of(), Map.of());

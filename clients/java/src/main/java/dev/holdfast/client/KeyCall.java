@@ -125,8 +125,8 @@ final class KeyCall {
     }
 
     /**
-     * Makes one attempt like {@link #acquireUnlessHolderRenews}. If the lease has expired on arrival, the result is empty,
-     * and the request is not repeated.
+     * Makes one attempt to acquire a key, which waits until the current holder renews or releases it, or has crashed.
+     * If the lease has expired on arrival, the result is empty, and the request is not repeated.
      */
     Result attemptOnceUnlessHolderRenews() throws InterruptedException {
         return newQueuedCall()

@@ -26,7 +26,10 @@ final class KeyQueues {
         /** Calls for one key that wait for a given time. */
         TIMED_WAIT(1, 4),
 
-        /** Calls for one key with a zero wait. They still block until the holder renews or releases the key. */
+        /**
+         * Calls for one key with a zero wait. If the key is held, they still block until its holder renews it, releases
+         * it, or turns out to have crashed.
+         */
         WATCH_HOLDER(1, 4),
 
         /** Calls for several keys. Such a call joins the queue of each of its keys. */
@@ -90,8 +93,9 @@ final class KeyQueues {
     }
 
     /**
-     * Registers a call with a queue, which it creates if needed. If the queue has more calls than permits, it gets one
-     * more permit from the shared pool, if any is left. The caller must close the result exactly once.
+     * Registers a call with a queue, which it creates if needed. If the queue has more calls than permits, it borrows
+     * one more permit from the shared pool, unless it has its maximum or the pool has none left for its kind. The
+     * caller must close the result exactly once.
      */
     KeyQueue join(QueueId id) {
         return queuesById.compute(id, (same, present) -> {

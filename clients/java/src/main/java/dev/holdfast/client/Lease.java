@@ -63,8 +63,8 @@ public final class Lease implements AutoCloseable {
     private volatile Runnable unsubscribeFromLeaseEvents = () -> {};
 
     /**
-     * The check behind {@link #wasEndedByMaxHold}. Null for a leadership, a shard, and a single key of a multi-key
-     * lease.
+     * Queries the sidecar to learn whether the lock's maximum hold time has ended this lease. Null for a leadership, a
+     * shard, and a single key of a multi-key lease.
      */
     private volatile @Nullable MaxHoldCheck maxHoldCheck;
 
@@ -447,7 +447,7 @@ public final class Lease implements AutoCloseable {
 
     /**
      * Detaches the work's thread from this lease, and clears its interrupt flag if the client has set it. Returns who
-     * had interrupted the thread.
+     * had interrupted the thread, or {@code NOBODY} if the work was not told to stop.
      */
     private InterruptSource detachWorkThread() {
         Thread current = Thread.currentThread();

@@ -21,7 +21,10 @@ final class PodKeyLimiter {
      */
     private static final int KEYS_RESERVED_FOR_PRIORITY_CALLS = 100;
 
-    /** With this many cancellations in flight, only priority calls may proceed, and all others wait. */
+    /**
+     * With this many cancellations of acquire requests in flight, the calls in the regular queue wait, and only those
+     * in the priority queue proceed.
+     */
     private static final int MAX_PENDING_CANCELLATIONS = 4;
 
     /** How long a call without priority waits before it may use the keys that are set aside for priority calls. */
@@ -143,7 +146,7 @@ final class PodKeyLimiter {
         reservation.admissionLatch.countDown();
     }
 
-    /** One call's request for a part of the pod's key limit. It is either granted or still waiting. */
+    /** One call's request for a part of the pod's key limit. It waits, is granted, and is finally freed. */
     final class KeyReservation {
         private final int keyCount;
         private final CountDownLatch admissionLatch = new CountDownLatch(1);

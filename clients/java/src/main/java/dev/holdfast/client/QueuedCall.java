@@ -83,7 +83,7 @@ final class QueuedCall {
      */
     record Result(Optional<Lease> lease, @Nullable TimestampedRefusal refusal) {}
 
-    /** Sends the call to the sidecar, with all retries. */
+    /** An action that sends a call's acquire request to the sidecar, including its retries, and returns the outcome. */
     interface AcquireAttempt {
         Result send() throws InterruptedException;
     }

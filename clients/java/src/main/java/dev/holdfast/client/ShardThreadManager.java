@@ -161,7 +161,9 @@ final class ShardThreadManager {
                 .orElse(maxInterval);
     }
 
-    /** Interrupts all work. */
+    /**
+     * Tells the work of every running shard to stop, which interrupts its thread. Does not wait for the work to end.
+     */
     void stopAllWork() {
         runningThreads().forEach(worker -> worker.lease().stopGracefully("this client stops its work on " + lock));
     }

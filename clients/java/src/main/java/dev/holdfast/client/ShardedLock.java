@@ -181,8 +181,8 @@ public final class ShardedLock {
         }
 
         /**
-         * During shutdown, ends this pod's membership in the lock. It must run before a shard is resigned. Otherwise
-         * the free shard would be assigned to this pod again.
+         * During shutdown, ends this pod's membership in the lock. During shutdown, it must run before a shard is
+         * resigned. Otherwise the free shard would be assigned to this pod again.
          */
         private void leaveIfShuttingDown() {
             if (isShuttingDown || holdfast.isClosed()) {

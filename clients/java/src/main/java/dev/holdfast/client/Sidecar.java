@@ -90,8 +90,9 @@ interface Sidecar {
     Runnable subscribeToLock(String lock, Runnable onChange);
 
     /**
-     * Like {@link #subscribeToLock}, for a worker that calls {@link #pollLeadership}. Run the returned task only after all its work has
-     * ended, because the sidecar takes the disconnect as proof of that.
+     * Subscribes a worker that campaigns for a leadership to the lock's events, and returns a task that unsubscribes.
+     * Run the returned task only after all its work has ended, because the sidecar takes the disconnect as proof of
+     * that.
      */
     default Runnable subscribeAsLeaderCandidate(String lock, Runnable onChange) {
         return subscribeToLock(lock, onChange);

@@ -18,7 +18,9 @@ import java.util.function.Supplier;
  */
 final class WorkerState {
 
-    /** The hand-over timeout of a sidecar that does not report its settings. */
+    /**
+     * The hand-over timeout that the client assumes until the sidecar has reported one. An older sidecar never does.
+     */
     static final Duration DEFAULT_HAND_OVER_TIMEOUT = Duration.ofSeconds(30);
 
     private static final Duration DEFAULT_LEASE_DURATION = Duration.ofSeconds(10);
