@@ -82,7 +82,10 @@ abstract sealed class FenceSession permits PostgresSession, MySqlSession, H2Sess
 
     // Operations that store a new holder's token.
 
-    /** Resolves the fence table to the name that this work's token checks will use. */
+    /**
+     * Returns the fence table under the name that the token checks will use, which a subclass may qualify with its
+     * schema.
+     */
     FenceTable resolveTable(FenceTable table) throws SQLException {
         return table;
     }
@@ -197,7 +200,9 @@ abstract sealed class FenceSession permits PostgresSession, MySqlSession, H2Sess
     /** Begins the read-only transaction that wraps a guarded statement in auto-commit mode. */
     abstract void beginReadOnlyTransaction(List<Fence> fences, boolean isSetupOnly) throws SQLException;
 
-    /** Whether the statement that ran after {@link #beginReadOnlyTransaction} may have written despite the read-only transaction. */
+    /**
+     * Whether a guarded auto-commit statement may have written, although it ran in a temporary read-only transaction.
+     */
     abstract boolean mayHaveWrittenDespiteReadOnly() throws SQLException;
 
     /**

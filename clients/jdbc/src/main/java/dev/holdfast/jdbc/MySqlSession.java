@@ -229,7 +229,10 @@ final class MySqlSession extends FenceSession {
         return false;
     }
 
-    /** Checks the tokens on every server, because a replica need not be read-only and so cannot be recognized. */
+    /**
+     * Throws if the connected server lacks one of the tokens. The check runs on a primary too, because a replica need
+     * not be read-only and so cannot be recognized.
+     */
     @Override
     void rejectLaggingReplica(List<Fence> fences) throws SQLException {
         for (Fence fence : fences) {

@@ -215,7 +215,10 @@ final class PostgresSession extends FenceSession {
         return !text.statements().isEmpty() && text.allStatementsStartWith(SETUP_STATEMENT);
     }
 
-    /** Queries the server instead of the driver, because SQL can turn read-only mode on or off. */
+    /**
+     * Whether the transaction is read-only and has written nothing but temporary tables. It queries the server instead
+     * of the driver, because SQL can turn read-only mode on or off.
+     */
     @Override
     boolean isReadOnlyWithoutWrites() throws SQLException {
         return queryBoolean(READ_ONLY_WITHOUT_WRITES_SQL);

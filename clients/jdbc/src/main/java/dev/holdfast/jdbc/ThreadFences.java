@@ -37,8 +37,9 @@ record ThreadFences(List<Fence> fences, List<PendingFence> tokensToConfirmOnNewC
 
     /**
      * Stores the unconfirmed tokens again through a newly opened connection, and returns the resulting fences with
-     * nothing unconfirmed. The original fence of such a token may name a different table. It is kept as well if this
-     * connection finds the token in that table.
+     * nothing unconfirmed. If the connection may have joined an open transaction, or cannot store them, the fences stay
+     * as they are. The original fence of such a token may name a different table. It is kept as well if this connection
+     * finds the token in that table.
      */
     ThreadFences storeUnconfirmedTokensAgainOn(Connection connection) throws SQLException {
         if (!connection.getAutoCommit()

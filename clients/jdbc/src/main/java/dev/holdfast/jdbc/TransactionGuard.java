@@ -51,7 +51,7 @@ final class TransactionGuard {
     /** Whether the application has called {@code setAutoCommit(false)}, even if auto-commit was already off. */
     private boolean isManualCommitRequested;
 
-    /** Whether statements have run since the last commit or rollback. */
+    /** Whether statements have run, or may have run, with auto-commit off since the last commit or rollback. */
     private boolean hasTransactionBegun;
 
     /** Whether a commit or rollback has come since the last call of {@link Connection#setAutoCommit}. */
@@ -60,7 +60,10 @@ final class TransactionGuard {
     /** Whether this transaction needs no further check for a lagging replica. */
     private boolean isReplicaLagChecked;
 
-    /** Whether this externally managed transaction has passed {@link FenceSession#requireCanFenceExternallyManagedTransaction}. */
+    /**
+     * Whether this externally managed transaction has passed the check that the database can fence it, which an XA
+     * transaction in MySQL fails.
+     */
     private boolean isExternalTransactionValidated;
 
     /** Whether this externally managed transaction is known to be writable, which saves querying its read-only mode. */
@@ -324,7 +327,8 @@ final class TransactionGuard {
     }
 
     /**
-     * Checks the tokens before a commit, unless the transaction has only read, and then resets the transaction state.
+     * Checks the tokens before a guarded transaction commits, and then resets the transaction state. The check is
+     * skipped if the transaction is in read-only mode and has written nothing.
      */
     private void verifyTokensBeforeCommit() throws SQLException {
         if (hasTransactionBegun && !transactionFences.isEmpty() && mayHaveWritten()) {
