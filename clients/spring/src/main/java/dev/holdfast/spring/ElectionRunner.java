@@ -20,7 +20,7 @@ import org.springframework.context.SmartLifecycle;
  */
 final class ElectionRunner implements SmartLifecycle {
 
-    /** Uses the logger name of earlier releases, for compatibility. */
+    /** The logger keeps the name from earlier releases, because users may have it in their logging configuration. */
     private static final Logger LOG = System.getLogger("dev.holdfast.spring.HoldfastLeaderInitiator");
 
     final String lockName;
@@ -51,7 +51,7 @@ final class ElectionRunner implements SmartLifecycle {
 
         default void onGranted() {}
 
-        /** Called when the term ends. The lock is handed to the next pod once this returns. */
+        /** Called when the term ends. A graceful hand-over waits for this to return, up to the hand-over timeout. */
         default void onRevoked() {}
 
         /**

@@ -83,8 +83,8 @@ final class GuardAdvisor extends StaticMethodMatcherPointcutAdvisor {
                 .ifPresent(run -> elections.delayFirstScheduledRunUntilLeader(guardedMethod.lockName(), run));
         Optional<LeaderTerm> term = elections.latestTerm(guardedMethod.lockName());
         if (term.filter(LeaderTerm::hasActiveRunOnCurrentThread).isPresent()) {
-            // A call from within another @LeaderOnly method always runs. Otherwise a hand-over could make the outer
-            // method skip a part of its work.
+            // A call from within a @LeaderOnly method of the same lock runs even if the term has ended. Otherwise a
+            // hand-over could make the outer method skip a part of its work.
             return currentLease.proceedWithLease(invocation, term.get().lease);
         }
         if (term.isEmpty() || !term.get().tryRegisterActiveRun(guardedMethod.method())) {

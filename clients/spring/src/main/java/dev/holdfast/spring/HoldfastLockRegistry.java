@@ -42,7 +42,9 @@ public final class HoldfastLockRegistry implements ExpirableLockRegistry, Renewa
      */
     private static final Duration MIN_EVICTION_INTERVAL = Duration.ofSeconds(10);
 
-    /** The substitute for the empty key, which Spring's registries accept but the sidecar does not. */
+    /**
+     * The key that is used in place of an empty one. Spring's registries accept an empty key, but the sidecar does not.
+     */
     private static final String EMPTY_KEY_SUBSTITUTE = "(empty)";
 
     private final Holdfast holdfast;

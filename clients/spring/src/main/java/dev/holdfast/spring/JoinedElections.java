@@ -47,8 +47,8 @@ final class JoinedElections implements SmartLifecycle {
     }
 
     /**
-     * Calls {@link ElectionRunner#delayFirstScheduledRunUntilLeader} for the lock's election. If interrupted, returns with the interrupt
-     * status set.
+     * Delays the first run of a scheduled task until this process leads the lock, for one lease duration at most. If
+     * interrupted, returns with the interrupt status set.
      */
     void delayFirstScheduledRunUntilLeader(String lock, FirstRunTracker.FirstRun run) {
         ElectionRunner election = runnersByLock.get(lock);

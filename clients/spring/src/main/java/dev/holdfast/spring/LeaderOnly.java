@@ -8,8 +8,8 @@ import java.lang.annotation.Target;
 
 /**
  * Runs a bean method only while this process is the leader. In a standby, a call returns immediately without running
- * the method, which must therefore be void. The one exception is the first run of a fixed-rate or fixed-delay task,
- * which waits up to one lease duration for the first election.
+ * the method, which must therefore be void. The one exception is the first run of a fixed-rate, fixed-delay or one-time
+ * task, which waits up to one lease duration for the first election.
  *
  * <p>A hand-over waits for calls in progress, up to the lock's {@code handOverTimeout}, 30 seconds by default. If the
  * lock is lost, their threads are interrupted. {@link CurrentLease} provides the fencing token. Startup fails if

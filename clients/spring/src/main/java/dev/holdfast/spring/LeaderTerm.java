@@ -61,7 +61,8 @@ final class LeaderTerm {
     }
 
     /**
-     * Marks the term as ended, so that no new {@link LeaderOnly} call can start. Does not wait for calls in progress.
+     * Marks the term as ended, so that no new {@link LeaderOnly} call can start, unless it is nested in a running one.
+     * Does not wait for calls in progress.
      */
     void markEnded() {
         termEndedLatch.countDown();

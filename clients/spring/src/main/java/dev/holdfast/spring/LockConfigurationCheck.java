@@ -14,8 +14,8 @@ import org.springframework.beans.factory.SmartInitializingSingleton;
 import org.springframework.core.env.Environment;
 
 /**
- * Verifies that the sidecar has each lock that the application uses, in the right mode. Runs at startup and for the
- * health indicator. Thread-safe.
+ * Verifies that the sidecar has each lock that the application's annotations and properties name, in the right mode.
+ * Runs at startup and for the health indicator. Thread-safe.
  */
 final class LockConfigurationCheck implements SmartInitializingSingleton {
 
