@@ -81,8 +81,8 @@ public final class HoldfastLockProvider implements ExtensibleLockProvider {
         private final CompletableFuture<Void> unlockedOrExtended = new CompletableFuture<>();
 
         /**
-         * Completes when {@link #unlockedOrExtended} does, or after {@code lockAtMostFor} has expired and the key has been
-         * released.
+         * Completes when the lock is unlocked or extended, or after {@code lockAtMostFor} has expired and the key has
+         * been released.
          */
         private final CompletableFuture<Void> unlockedExtendedOrExpired;
 
