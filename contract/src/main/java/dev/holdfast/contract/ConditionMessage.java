@@ -25,7 +25,7 @@ import org.jspecify.annotations.Nullable;
  */
 public record ConditionMessage(int nextShards, Set<Flag> flags, String report) {
 
-    /** The maximum message length in characters. Operators ignore anything beyond it. */
+    /** The maximum length of a pod condition's message, in characters. Operators ignore anything beyond it. */
     public static final int LONGEST = 160;
 
     private static final Pattern READY_FOR_SHARD_COUNT_PATTERN = Pattern.compile("ready for ([1-9]\\d{0,8}) shards; ");
@@ -81,8 +81,8 @@ public record ConditionMessage(int nextShards, Set<Flag> flags, String report) {
     }
 
     /**
-     * Creates the message of a holder. Flags are dropped as needed to stay within {@link #LONGEST}, so that operators
-     * can read the fencing token at the end.
+     * Creates the message of a pod that holds a Leader lock. Optional flags are dropped as needed to stay within {@link
+     * #LONGEST}, so that operators can read the fencing token at the end.
      */
     public static ConditionMessage of(String lock, HoldReport hold, Set<Flag> flags) {
         ConditionMessage message = new ConditionMessage(0, flags, hold.message(lock));

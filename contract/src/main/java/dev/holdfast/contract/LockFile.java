@@ -274,7 +274,10 @@ public record LockFile(
         return Collections.min(List.of(lease.plus(lockDelay), nodeSet.maxLeaseDuration));
     }
 
-    /** Whether the lock has a lease limit that sidecars must enforce. See {@link LeaseLimit#isRequired}. */
+    /**
+     * Whether the lock has a lease limit that sidecars must enforce, so that those too old for it must reject the file.
+     * See {@link LeaseLimit#isRequired}.
+     */
     public boolean isLeaseLimitRequired() {
         return leaseLimit.filter(LeaseLimit::isRequired).isPresent();
     }
@@ -380,7 +383,10 @@ public record LockFile(
                 : Optional.empty();
     }
 
-    /** Like {@link #isLeaseLimitRequired}, but reads the raw fields of a file that may be corrupt. */
+    /**
+     * Whether a lock file has a lease limit that sidecars must enforce. Unlike {@link #isLeaseLimitRequired}, it reads
+     * the raw fields, so it also works on a corrupt file.
+     */
     public static boolean requiresLeaseLimit(Map<?, ?> fields) {
         return fields.get("nodeSet") instanceof Map<?, ?> set && set.containsKey("limitedNodes");
     }

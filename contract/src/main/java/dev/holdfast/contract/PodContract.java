@@ -64,7 +64,10 @@ public final class PodContract {
     /** The name of the injected sidecar container, and of its volume. */
     public static final String SIDECAR = "holdfast";
 
-    /** The name of the init container of a {@code WhenHeld} pod that exits once the pod holds its locks. */
+    /**
+     * The name of the init container that waits until the pod holds its locks, and then exits. It is for pods with the
+     * start policy {@code WhenHeld}.
+     */
     public static final String WAIT_CONTAINER = "holdfast-wait";
 
     /** The command-line argument that makes the sidecar's image run as the {@link #WAIT_CONTAINER}. */

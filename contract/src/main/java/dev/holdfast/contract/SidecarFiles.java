@@ -1,6 +1,9 @@
 package dev.holdfast.contract;
 
-/** The paths of the files that the webhook mounts into a sidecar. All others are relative to {@link #DIRECTORY}. */
+/**
+ * The paths of the files that the webhook mounts into a sidecar. All paths except {@link #DIRECTORY} itself are
+ * relative to that directory.
+ */
 public final class SidecarFiles {
 
     /** The directory of the mounted files, unless {@link SidecarVariables#CONFIG} overrides it. */

@@ -54,7 +54,9 @@ public final class SidecarVariables {
      */
     public static final String SHARED_MEMORY = "HOLDFAST_SHARED_MEMORY";
 
-    /** The variable that sets when the application's containers start. Its value is a {@link Start}. */
+    /**
+     * The variable that sets when the application's containers start. Its value is a start policy, see {@link Start}.
+     */
     public static final String START = "HOLDFAST_START";
 
     /**
