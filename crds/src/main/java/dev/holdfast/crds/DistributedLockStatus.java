@@ -104,7 +104,10 @@ public record DistributedLockStatus(
     /** The minimum number of ended terms that {@code history} keeps, however many terms are still running. */
     public static final int ENDED_TURNS = 10;
 
-    /** Like {@link #ENDED_TURNS}, but for mode Shards, in which stopping one pod ends many terms. */
+    /**
+     * The minimum number of ended terms that {@code history} keeps in mode Shards. It exceeds {@link #ENDED_TURNS},
+     * because stopping one pod ends many terms.
+     */
     public static final int ENDED_SHARD_TURNS = 32;
 
     /**
