@@ -17,7 +17,7 @@ import (
 // this process never got the key, as in an outage or behind one slow holder.
 func (c *callLimiter) warnIfWaitConsumedDeadline(ctx context.Context, k keyRequest, o callOutcome) {
 	deadline, hasDeadline := ctx.Deadline()
-	if !hasDeadline || !errors.Is(ctx.Err(), context.DeadlineExceeded) || !o.keyGrantedDuringWait || k.keepFor != nil {
+	if !hasDeadline || !errors.Is(ctx.Err(), context.DeadlineExceeded) || !o.processGotKeyDuringWait || k.keepFor != nil {
 		return
 	}
 	timeout := clock.Now() - k.startedAt + time.Until(deadline)

@@ -19,12 +19,12 @@ func TestOnlyAWaitUntilTheDeadlineForABusyKeyIsReported(t *testing.T) {
 	cancel()
 	defer slog.SetDefault(slog.Default())
 	for _, each := range []struct {
-		name                 string
-		ctx                  context.Context
-		request              keyRequest
-		waited               time.Duration
-		keyGrantedDuringWait bool
-		warnings             int
+		name                    string
+		ctx                     context.Context
+		request                 keyRequest
+		waited                  time.Duration
+		processGotKeyDuringWait bool
+		warnings                int
 	}{
 		{"it got the key late", expired, keyRequest{maxWait: long}, late, true, 1},
 		{"it waited while other calls got the key", expired, keyRequest{maxWait: long}, timeout, true, 1},
@@ -42,7 +42,7 @@ func TestOnlyAWaitUntilTheDeadlineForABusyKeyIsReported(t *testing.T) {
 		each.request.startedAt = clock.Now() - timeout
 		var limiter callLimiter
 		for range 2 {
-			limiter.warnIfWaitConsumedDeadline(each.ctx, each.request, callOutcome{completedAt: each.request.startedAt + each.waited, keyGrantedDuringWait: each.keyGrantedDuringWait})
+			limiter.warnIfWaitConsumedDeadline(each.ctx, each.request, callOutcome{completedAt: each.request.startedAt + each.waited, processGotKeyDuringWait: each.processGotKeyDuringWait})
 		}
 		if got := strings.Count(log.String(), "deadline;"); got != each.warnings {
 			t.Errorf("%s: got %d warnings, want %d", each.name, got, each.warnings)

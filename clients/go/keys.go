@@ -19,11 +19,11 @@ import (
 )
 
 const (
-	maxRequestWait   = 5 * time.Minute // the longest wait that the sidecar accepts in one request
-	maxKeepFor       = 24 * time.Hour
-	pingTimeout      = 5 * time.Second
-	maxExpiredGrants = 3 // A call fails after this many leases that had expired when their response arrived.
-	maxKeysPerCall   = 16
+	maxKeyWaitPerRequest    = 5 * time.Minute // the longest wait that the sidecar accepts in one request
+	maxKeepFor              = 24 * time.Hour
+	pingTimeout             = 5 * time.Second
+	maxExpiredGrantsPerCall = 3 // A call fails after this many leases that had expired when their response arrived.
+	maxKeysPerCall          = 16
 )
 
 // pidHeader sends this process's PID with each acquire request. If the process freezes, the sidecar can then drop its
@@ -295,7 +295,7 @@ func (c *Client) acquireWithRetries(ctx context.Context, k keyRequest) (*term, r
 		} else if isResponseMissing {
 			r, err = c.fetchLeaseAfterLostResponse(ctx, k)
 		} else {
-			left := min(max(k.maxWait-(clock.Now()-k.startedAt), 0), maxRequestWait)
+			left := min(max(k.maxWait-(clock.Now()-k.startedAt), 0), maxKeyWaitPerRequest)
 			k.RequestID = strconv.FormatUint(rand.Uint64(), 36) + strconv.FormatUint(rand.Uint64(), 36)
 			switch {
 			case k.isTryWithKey:
@@ -323,7 +323,7 @@ func (c *Client) acquireWithRetries(ctx context.Context, k keyRequest) (*term, r
 				return t, r, nil
 			}
 			c.release(t, r.releaseRequest())
-			if expiredGrants++; expiredGrants == maxExpiredGrants {
+			if expiredGrants++; expiredGrants == maxExpiredGrantsPerCall {
 				return nil, r, fmt.Errorf("%w: each lease was over when its response came; raise leaseDuration", ErrUnavailable)
 			}
 		case isRefusalFinal && r.KeptForMs > 0:
@@ -342,14 +342,14 @@ func (c *Client) acquireWithRetries(ctx context.Context, k keyRequest) (*term, r
 // again. It first resends the request ID without a wait. If the sidecar rejects that as a duplicate, it resends the
 // original request, which the sidecar then answers immediately.
 func (c *Client) fetchLeaseAfterLostResponse(ctx context.Context, k keyRequest) (response, error) {
-	r, err := c.sendWithLivenessChecks(ctx, 0, k.withoutWait())
+	r, err := c.sendWithLivenessChecks(ctx, 0, k.withoutWaitFields())
 	if r.isDuplicateRequest() {
 		return c.sendWithLivenessChecks(ctx, 0, k)
 	}
 	return r, err
 }
 
-func (k keyRequest) withoutWait() keyRequest {
+func (k keyRequest) withoutWaitFields() keyRequest {
 	return keyRequest{path: k.path, Keys: k.Keys, RequestID: k.RequestID}
 }
 
@@ -357,7 +357,7 @@ func (k keyRequest) withoutWait() keyRequest {
 // enough, because the transport may already have read the grant and dropped it.
 func (c *Client) cancelRequest(k keyRequest) {
 	ctx, header := context.Background(), http.Header{"Holdfast-Cancel": {"true"}}
-	r, _ := c.sendWithTimeout(ctx, requestTimeout, request{method: http.MethodPost, path: k.path, body: k.withoutWait(), header: header})
+	r, _ := c.sendWithTimeout(ctx, requestTimeout, request{method: http.MethodPost, path: k.path, body: k.withoutWaitFields(), header: header})
 	// An older sidecar ignores Holdfast-Cancel, and rejects the request as a duplicate. Resend the original request,
 	// which returns its lease immediately if it has one, so that the lease can be released.
 	if r.isDuplicateRequest() {

@@ -64,7 +64,7 @@ func (w *worker) runLeaderTerm(ctx context.Context, r response, work func(contex
 		}
 		w.client.release(t, w.newResignRequest(body))
 	}()
-	if !w.tryStartTerm(0, t) {
+	if !w.admitTerm(0, t) {
 		return false, nil
 	}
 	polling, stop := context.WithCancel(context.WithoutCancel(ctx))

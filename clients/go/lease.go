@@ -62,8 +62,8 @@ type term struct {
 	timerDueAt time.Duration
 	// accumulatedStall is the total time by which expiryTimer has fired late since renewals became overdue.
 	accumulatedStall time.Duration
-	// overrunWarningTimer logs a warning if the work is still running after the validity has expired.
-	overrunWarningTimer *time.Timer
+	// workAfterExpiryWarningTimer logs a warning if the work is still running after the validity has expired.
+	workAfterExpiryWarningTimer *time.Timer
 	// lossErr is the reason why the work must stop, or nil while the lease is held.
 	lossErr    error
 	isReleased bool
@@ -157,7 +157,7 @@ func (t *term) markLostLocked(reason error) {
 // expired. The timer reschedules itself, because a hand-over keeps extending the validity while the work stops.
 func (t *term) scheduleWorkAfterExpiryWarningLocked() {
 	left := t.deadline - clock.Now()
-	t.overrunWarningTimer = time.AfterFunc(cmp.Or(max(left, 0), workAfterExpiryWarningDelay), func() {
+	t.workAfterExpiryWarningTimer = time.AfterFunc(cmp.Or(max(left, 0), workAfterExpiryWarningDelay), func() {
 		t.mu.Lock()
 		isReleased := t.isReleased
 		if !isReleased && left > 0 {
@@ -276,8 +276,8 @@ func (c *Client) release(t *term, r request) (isConfirmed bool) {
 	t.mu.Lock()
 	t.lossErr, t.deadline, t.isReleased = cmp.Or(t.lossErr, errReleased), 0, true
 	t.expiryTimer.Stop()
-	if t.overrunWarningTimer != nil {
-		t.overrunWarningTimer.Stop()
+	if t.workAfterExpiryWarningTimer != nil {
+		t.workAfterExpiryWarningTimer.Stop()
 	}
 	t.mu.Unlock()
 	t.cancel(errReleased)

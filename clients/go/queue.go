@@ -17,12 +17,12 @@ import (
 
 // The limits of the callLimiter. The clients of all languages use the same values.
 const (
-	maxPodKeys                       = 1000 // the sidecar's limit on the keys that a pod holds or requests at once
-	priorityOnlyPodKeys              = 100  // the part of maxPodKeys that is kept for TryWithKey and for callers that hold another key
+	maxKeysPerPod                    = 1000 // the sidecar's limit on the keys that a pod holds or requests at once
+	priorityOnlyKeysPerPod           = 100  // the part of maxKeysPerPod that is kept for TryWithKey and for callers that hold another key
 	maxConcurrentCallsPerKey         = 4
 	maxConcurrentMultiKeyCallsPerKey = 32
 	maxSharedPermits                 = 256 // the pool of extra permits from which all key queues grow
-	multiKeyOnlyPermits              = 64  // the part of maxSharedPermits that only WithKeys may use, so that it seldom queues behind a call that waits for some other key
+	multiKeyOnlySharedPermits        = 64  // the part of maxSharedPermits that only WithKeys may use, so that it seldom queues behind a call that waits for some other key
 	maxCallsInFlightWithoutProbe     = 64  // also the limit on concurrent probes, which are requests that do not wait
 	maxPendingCancellations          = 4   // With this many cancellations in flight, new calls without priority must wait.
 )
@@ -46,7 +46,7 @@ type callLimiter struct {
 	keysInUseOrWaiting              int       // keysInUse, plus the keys of the calls that wait in reserveKeys
 	pendingCancellationCount        int       // cancelled requests that the sidecar has not ended yet
 	sharedPermitsInUse              int       // permits that the queues have taken from the shared pool
-	priorityWaiters, regularWaiters list.List // FIFO lists of keyReservation. Only priority waiters may use priorityOnlyPodKeys.
+	priorityWaiters, regularWaiters list.List // FIFO lists of keyReservation. Only priority waiters may use priorityOnlyKeysPerPod.
 }
 
 var limitersByURL sync.Map // from a sidecar's URL to its *callLimiter
@@ -95,8 +95,8 @@ type queueID struct {
 
 // A keyQueue is a FIFO semaphore for the calls of one kind for one key. Only calls with a permit go to the sidecar.
 type keyQueue struct {
-	id           queueID
-	takenPermits chan struct{} // has one element for each permit that a call holds, or that the queue has not borrowed yet
+	id                 queueID
+	unavailablePermits chan struct{} // has one element for each permit that a call holds, or that the queue has not borrowed yet
 
 	// callLimiter.mu guards the following fields.
 	callCount                                int
@@ -112,7 +112,7 @@ type callOutcome struct {
 	err         error
 	completedAt time.Duration
 
-	keyGrantedDuringWait bool // This call, or another one of this process, got the key while this call waited.
+	processGotKeyDuringWait bool // This call, or another one of this process, got the key while this call waited.
 }
 
 type acquireFunc func(context.Context, keyRequest) (*term, response, error)
@@ -137,7 +137,7 @@ func (c *callLimiter) acquire(ctx context.Context, k keyRequest, send acquireFun
 	finalQueue := c.join(queueID{kindFinalAttempt, k.path, fmt.Sprintf("%q", k.Keys), k.holdsOtherKey})
 	defer c.leave(finalQueue)
 	defer func() { result = c.recordKeyGrantTime(finalQueue, k, result) }()
-	if o, hasOutcome := c.waitInQueues(ctx, k, call); hasOutcome {
+	if o, hasOutcome := c.waitInQueuesAndCall(ctx, k, call); hasOutcome {
 		return o
 	}
 
@@ -145,14 +145,14 @@ func (c *callLimiter) acquire(ctx context.Context, k keyRequest, send acquireFun
 	// one non-waiting request, or reuses the refusal that another call has just received.
 	now := clock.Now()
 	if !finalQueue.acquirePermit(ctx, max(k.retryDeadline(), now+time.Second)) {
-		return callOutcome{err: overloadError(ctx)}
+		return callOutcome{err: overloadOrCancellationError(ctx)}
 	}
 	defer finalQueue.releasePermit()
 	if refusal, _ := c.lastRefusalAndFailure(finalQueue); refusal.err != nil && refusal.response.sentAt >= max(k.startedAt, now-retryDelay) {
 		return refusal
 	}
 	k.isNonWaitingRequest = true
-	return c.recordOutcome(ctx, finalQueue, call())
+	return c.recordRefusalOrFailure(ctx, finalQueue, call())
 }
 
 // sendNonWaitingFirstIfBusy sends the call's acquire request. If many calls are in flight, it first sends a probe,
@@ -168,7 +168,7 @@ func (c *callLimiter) sendNonWaitingFirstIfBusy(ctx context.Context, k keyReques
 	q := c.join(queueID{kind: kindProbe})
 	defer c.leave(q)
 	if !q.acquirePermit(ctx, max(k.retryDeadline(), clock.Now()+time.Second)) {
-		return nil, response{}, overloadError(ctx)
+		return nil, response{}, overloadOrCancellationError(ctx)
 	}
 	probe := k
 	probe.isNonWaitingRequest = true
@@ -180,9 +180,9 @@ func (c *callLimiter) sendNonWaitingFirstIfBusy(ctx context.Context, k keyReques
 	return send(ctx, k)
 }
 
-// waitInQueues takes a permit from the queue of each key, and then runs call. hasOutcome is false if the call's Wait
+// waitInQueuesAndCall takes a permit from the queue of each key, and then runs call. hasOutcome is false if the call's Wait
 // runs out first. For a call without the Wait option, it is false if a call ahead of it was refused meanwhile.
-func (c *callLimiter) waitInQueues(ctx context.Context, k keyRequest, call func() callOutcome) (o callOutcome, hasOutcome bool) {
+func (c *callLimiter) waitInQueuesAndCall(ctx context.Context, k keyRequest, call func() callOutcome) (o callOutcome, hasOutcome bool) {
 	kind, keys, deadline := kindTimedWait, []string{""}, k.startedAt+min(max(k.maxWait, 0), forever/2)
 	if k.Keys != nil {
 		kind, keys = kindMultiKey, k.Keys // The keys are sorted, so multi-key calls cannot deadlock on permits.
@@ -210,7 +210,7 @@ func (c *callLimiter) waitInQueues(ctx context.Context, k keyRequest, call func(
 	} else if failure.err != nil && failure.completedAt >= k.retryDeadline() {
 		return failure, true
 	}
-	return c.recordOutcome(ctx, q, call()), true
+	return c.recordRefusalOrFailure(ctx, q, call()), true
 }
 
 // join registers a call with a queue, which it creates if needed. If the queue has more calls than permits, it gets one
@@ -223,7 +223,7 @@ func (c *callLimiter) join(id queueID) *keyQueue {
 		q = newKeyQueue(id)
 		c.queues[id] = q
 	}
-	hasRoom := c.sharedPermitsInUse < maxSharedPermits-multiKeyOnlyPermits || (id.kind == kindMultiKey && c.sharedPermitsInUse < maxSharedPermits)
+	hasRoom := c.sharedPermitsInUse < maxSharedPermits-multiKeyOnlySharedPermits || (id.kind == kindMultiKey && c.sharedPermitsInUse < maxSharedPermits)
 	if q.callCount++; q.callCount > 1+q.borrowedSharedPermits && q.borrowablePermits > 0 && hasRoom {
 		c.sharedPermitsInUse++
 		q.borrowSharedPermitLocked()
@@ -248,20 +248,20 @@ func (c *callLimiter) lastRefusalAndFailure(q *keyQueue) (refusal, failure callO
 }
 
 // recordKeyGrantTime records the time of a successful call in the queue, and returns the outcome with completedAt and
-// keyGrantedDuringWait set.
+// processGotKeyDuringWait set.
 func (c *callLimiter) recordKeyGrantTime(q *keyQueue, k keyRequest, o callOutcome) callOutcome {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if o.completedAt = clock.Now(); o.err == nil {
 		q.lastGrantAt = o.completedAt
 	}
-	o.keyGrantedDuringWait = q.lastGrantAt > k.startedAt
+	o.processGotKeyDuringWait = q.lastGrantAt > k.startedAt
 	return o
 }
 
-// recordOutcome stores a refusal or a failure in the queue, for later calls to share. It ignores a cancelled call,
+// recordRefusalOrFailure stores a refusal or a failure in the queue, for later calls to share. It ignores a cancelled call,
 // because the cause of its context may be the error of an unrelated call.
-func (c *callLimiter) recordOutcome(ctx context.Context, q *keyQueue, o callOutcome) callOutcome {
+func (c *callLimiter) recordRefusalOrFailure(ctx context.Context, q *keyQueue, o callOutcome) callOutcome {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if ctx.Err() == nil && o.response.status == http.StatusConflict {
@@ -274,9 +274,9 @@ func (c *callLimiter) recordOutcome(ctx context.Context, q *keyQueue, o callOutc
 
 func newKeyQueue(id queueID) *keyQueue {
 	initial, limit := id.kind.permits()
-	q := &keyQueue{id: id, takenPermits: make(chan struct{}, limit), borrowablePermits: limit - initial}
+	q := &keyQueue{id: id, unavailablePermits: make(chan struct{}, limit), borrowablePermits: limit - initial}
 	for range q.borrowablePermits {
-		q.takenPermits <- struct{}{}
+		q.unavailablePermits <- struct{}{}
 	}
 	return q
 }
@@ -286,18 +286,18 @@ func newKeyQueue(id queueID) *keyQueue {
 func (q *keyQueue) borrowSharedPermitLocked() {
 	q.borrowedSharedPermits++
 	q.borrowablePermits--
-	<-q.takenPermits
+	<-q.unavailablePermits
 }
 
 func (q *keyQueue) acquirePermit(ctx context.Context, deadline time.Duration) bool {
-	return sendBefore(ctx, q.takenPermits, deadline)
+	return sendBeforeDeadline(ctx, q.unavailablePermits, deadline)
 }
 
-func (q *keyQueue) releasePermit() { <-q.takenPermits }
+func (q *keyQueue) releasePermit() { <-q.unavailablePermits }
 
-// sendBefore sends to the channel, and reports whether that succeeded before the deadline and before ctx was cancelled.
+// sendBeforeDeadline sends to the channel, and reports whether that succeeded before the deadline and before ctx was cancelled.
 // Go serves blocked senders in FIFO order.
-func sendBefore(ctx context.Context, channel chan<- struct{}, deadline time.Duration) bool {
+func sendBeforeDeadline(ctx context.Context, channel chan<- struct{}, deadline time.Duration) bool {
 	select {
 	case channel <- struct{}{}:
 		return true
@@ -329,19 +329,19 @@ func (c *callLimiter) reserveKeys(ctx context.Context, k keyRequest) error {
 	c.keysInUseOrWaiting += r.keys
 	if k.isTryWithKey || k.holdsOtherKey {
 		waiting = &c.priorityWaiters
-	} else if c.keysInUse+r.keys > maxPodKeys-priorityOnlyPodKeys && c.keysInUseOrWaiting <= maxPodKeys {
+	} else if c.keysInUse+r.keys > maxKeysPerPod-priorityOnlyKeysPerPod && c.keysInUseOrWaiting <= maxKeysPerPod {
 		// The call needs some of the keys that are set aside for priority calls. Let it use them if, after a short
 		// delay, the keys of all running and waiting calls still fit into the pod's limit.
 		c.mu.Unlock()
 		sleep(ctx, retryDelay, nil)
-		if c.mu.Lock(); c.keysInUseOrWaiting <= maxPodKeys {
+		if c.mu.Lock(); c.keysInUseOrWaiting <= maxKeysPerPod {
 			waiting = &c.priorityWaiters
 		}
 	}
 	element := waiting.PushBack(r)
 	c.grantWaitingReservationsLocked()
 	c.mu.Unlock()
-	if sendBefore(ctx, r.pending, k.retryDeadline()) {
+	if sendBeforeDeadline(ctx, r.pending, k.retryDeadline()) {
 		return nil
 	}
 	c.mu.Lock()
@@ -352,13 +352,13 @@ func (c *callLimiter) reserveKeys(ctx context.Context, k keyRequest) error {
 	waiting.Remove(element)
 	c.keysInUseOrWaiting -= r.keys
 	c.grantWaitingReservationsLocked()
-	return overloadError(ctx)
+	return overloadOrCancellationError(ctx)
 }
 
 func (c *callLimiter) grantWaitingReservationsLocked() {
-	for c.grantFirstReservationLocked(&c.priorityWaiters, maxPodKeys) {
+	for c.grantFirstReservationLocked(&c.priorityWaiters, maxKeysPerPod) {
 	}
-	for c.priorityWaiters.Len() == 0 && c.pendingCancellationCount < maxPendingCancellations && c.grantFirstReservationLocked(&c.regularWaiters, maxPodKeys-priorityOnlyPodKeys) {
+	for c.priorityWaiters.Len() == 0 && c.pendingCancellationCount < maxPendingCancellations && c.grantFirstReservationLocked(&c.regularWaiters, maxKeysPerPod-priorityOnlyKeysPerPod) {
 	}
 }
 
@@ -388,12 +388,12 @@ func (c *callLimiter) freeKeys(keys int) {
 
 // adjustKeyAndCancellationCounts adds to keysInUse and pendingCancellationCount, and grants the waiting reservations
 // that now fit.
-func (c *callLimiter) adjustKeyAndCancellationCounts(keys, pendingCancellationCount int) {
+func (c *callLimiter) adjustKeyAndCancellationCounts(keysDelta, cancellationsDelta int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.keysInUse += keys
-	c.keysInUseOrWaiting += keys
-	c.pendingCancellationCount += pendingCancellationCount
+	c.keysInUse += keysDelta
+	c.keysInUseOrWaiting += keysDelta
+	c.pendingCancellationCount += cancellationsDelta
 	c.grantWaitingReservationsLocked()
 }
 
@@ -406,10 +406,10 @@ func (c *callLimiter) retryDelay() time.Duration {
 	return delay/2 + rand.N(delay)
 }
 
-// overloadError returns the error of a call that has timed out inside the limiter, or the cause of its cancellation.
-func overloadError(ctx context.Context) error {
+// overloadOrCancellationError returns the error of a call that has timed out inside the limiter, or the cause of its cancellation.
+func overloadOrCancellationError(ctx context.Context) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
-	return fmt.Errorf("%w: the call has timed out behind other calls of this process; a pod holds or awaits at most %d keys at once", ErrUnavailable, maxPodKeys)
+	return fmt.Errorf("%w: the call has timed out behind other calls of this process; a pod holds or awaits at most %d keys at once", ErrUnavailable, maxKeysPerPod)
 }

@@ -8,8 +8,8 @@ import (
 )
 
 const (
-	defaultHandOverTimeout = 30 * time.Second // used if the sidecar does not report the timeout
-	maxWarningInterval     = 10 * time.Minute
+	defaultHandOverTimeout      = 30 * time.Second // used if the sidecar does not report the timeout
+	maxLongRoundWarningInterval = 10 * time.Minute
 )
 
 // A runningRound is a call of a shard's work function that has not returned yet.
@@ -37,10 +37,10 @@ func (l *longRoundMonitor) nextWarning(lock string, rounds []runningRound, timeo
 	if len(long) == 0 || now < l.nextWarningAt {
 		return ""
 	}
-	if now-l.nextWarningAt > maxWarningInterval {
+	if now-l.nextWarningAt > maxLongRoundWarningInterval {
 		l.warningInterval = 0 // Reset the backoff, because no round has been long for a while.
 	}
-	l.warningInterval = min(max(2*l.warningInterval, timeout), maxWarningInterval)
+	l.warningInterval = min(max(2*l.warningInterval, timeout), maxLongRoundWarningInterval)
 	l.nextWarningAt = now + l.warningInterval
 
 	oldest := slices.MaxFunc(long, func(a, b runningRound) int { return cmp.Compare(a.age, b.age) })

@@ -25,7 +25,7 @@ const (
 )
 
 // transport is shared by all clients, so that creating a Client for each call does not leak connections.
-var transport = &http.Transport{MaxIdleConnsPerHost: maxPodKeys, IdleConnTimeout: time.Minute, DisableCompression: true}
+var transport = &http.Transport{MaxIdleConnsPerHost: maxKeysPerPod, IdleConnTimeout: time.Minute, DisableCompression: true}
 
 type request struct {
 	method, path string

@@ -15,31 +15,31 @@ import (
 	"github.com/holdfast-dev/holdfast/clients/go/internal/clock"
 )
 
-// A localLockState is the process-wide state for one lock of mode Leader or Shards. All Clients of the process share
+// A processWideLockState is the process-wide state for one lock of mode Leader or Shards. All Clients of the process share
 // it, because an older sidecar cannot distinguish two workers in the same pod.
-type localLockState struct {
-	// workerMutex is held by the worker that is using the lock, so that a second call fails with ErrNested.
-	workerMutex        sync.Mutex
-	lastTokenByShard   map[int]int64 // the most recent fencing token of each shard; a leader uses the key 0
-	oldSidecarWarning  sync.Once
-	earlyReturnWarning sync.Once
+type processWideLockState struct {
+	// singleWorkerGuard is held by the worker that is using the lock, so that a second call fails with ErrNested.
+	singleWorkerGuard       sync.Mutex
+	lastFencingTokenByShard map[int]int64 // the most recent fencing token of each shard; a leader uses the key 0
+	oldSidecarWarning       sync.Once
+	earlyReturnWarning      sync.Once
 }
 
-// localLockStates maps the URL of a lock to its *localLockState.
-var localLockStates sync.Map
+// processWideLockStates maps the URL of a lock to its *processWideLockState.
+var processWideLockStates sync.Map
 
-// tryStartTerm records the term's fencing token, and reports whether work may start under it. Each token is accepted
+// admitTerm records the term's fencing token, and reports whether work may start under it. Each token is accepted
 // only once, because the resign request for a used token may still be in flight, and would release the lock while new
 // work runs.
-func (c *localLockState) tryStartTerm(slot int, t *term) bool {
-	isNew := c.lastTokenByShard[slot] != t.token
-	c.lastTokenByShard[slot] = t.token
+func (c *processWideLockState) admitTerm(slot int, t *term) bool {
+	isNew := c.lastFencingTokenByShard[slot] != t.token
+	c.lastFencingTokenByShard[slot] = t.token
 	return isNew && t.check() == nil && t.ctx.Err() == nil
 }
 
 // A worker represents one call of Lead or RunShards. The sidecar assigns each term to one worker in its pod.
 type worker struct {
-	*localLockState
+	*processWideLockState
 	client       *Client
 	lock, id     string
 	stateChanged wakeSignal
@@ -50,12 +50,12 @@ type worker struct {
 
 // newWorker returns a worker that the caller must close, or ErrNested if this process already has one for the lock.
 func (c *Client) newWorker(lock string) (*worker, error) {
-	stored, _ := localLockStates.LoadOrStore(c.url+lockPath(lock), &localLockState{lastTokenByShard: map[int]int64{}})
-	state := stored.(*localLockState)
-	if !state.workerMutex.TryLock() {
+	stored, _ := processWideLockStates.LoadOrStore(c.url+lockPath(lock), &processWideLockState{lastFencingTokenByShard: map[int]int64{}})
+	state := stored.(*processWideLockState)
+	if !state.singleWorkerGuard.TryLock() {
 		return nil, fmt.Errorf("%w: this process already runs work for %s; do both in the same call", ErrNested, lock)
 	}
-	return &worker{localLockState: state, client: c, lock: lock, id: newID(), stateChanged: make(wakeSignal, 1)}, nil
+	return &worker{processWideLockState: state, client: c, lock: lock, id: newID(), stateChanged: make(wakeSignal, 1)}, nil
 }
 
 func newID() string {
@@ -81,7 +81,7 @@ func (w *worker) close() {
 	if w.batcher != nil {
 		w.batcher.leave(w)
 	}
-	w.workerMutex.Unlock()
+	w.singleWorkerGuard.Unlock()
 }
 
 // pollOnce sends one poll, in a batch with the polls of the process's other workers if possible.

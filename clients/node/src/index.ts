@@ -77,7 +77,7 @@ export class Holdfast {
   async once(lock: string, key: Key, ...rest: [options: OnceOptions, work: Work<Lease, unknown>]): Promise<boolean> {
     const [options, work] = parseArguments("once", ["keepForMs", "signal"], rest);
     const name = keyName(key);
-    return await new KeyCall(this.#sidecar, lock, name).runOnce(options, (term, { slot }) => work(term.newLease(lock, name, slot)));
+    return await new KeyCall(this.#sidecar, lock, name).runUnlessAlreadyDone(options, (term, { slot }) => work(term.newLease(lock, name, slot)));
   }
 
   /**

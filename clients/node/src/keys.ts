@@ -2,7 +2,7 @@ import { AsyncLocalStorage } from "node:async_hooks";
 import { randomUUID } from "node:crypto";
 import { clearTimeout, now, setTimeout } from "./clock.js";
 import { HeldError, HoldfastError, NestedError, UnavailableError } from "./errors.js";
-import { CallLimiter, type FailedOutcome, type KeyQueue, overloadError } from "./queue.js";
+import { CallLimiter, type FailedOutcome, type KeyQueue, overloadErrorOrAbortReason } from "./queue.js";
 import { errorOf, lockPath, isRetryable, PING_TIMEOUT_MS, type Response, RETRY_DELAY_MS, type Sidecar, REQUEST_TIMEOUT_MS } from "./sidecar.js";
 import { Sleeper } from "./sleeper.js";
 import { RENEWALS_PER_LEASE, Term } from "./term.js";
@@ -93,7 +93,7 @@ export class KeyCall {
   }
 
   /** Implements `once`: waits for the key without a limit, and runs the work. Returns false if another caller has done the work. */
-  async runOnce(options: KeyOptions, work: KeyWork<unknown>): Promise<boolean> {
+  async runUnlessAlreadyDone(options: KeyOptions, work: KeyWork<unknown>): Promise<boolean> {
     for (; ; await new Sleeper().sleep(2 * RETRY_DELAY_MS, options.signal)) {
       const acquired = await this.#acquireThroughQueues(options).catch((error: unknown) => {
         if (!isKeyHeldRefusal(error, options)) throw error;
@@ -155,7 +155,7 @@ export class KeyCall {
     // that it caches, alive while any call for these keys is running.
     const finalQueue = this.#joinQueue("finalAttempt", JSON.stringify(this.#qualifiedKeyIds), MAX_CONCURRENT_CALLS_PER_KEY);
     try {
-      return (await this.#waitInQueues(options)) ?? (await this.#makeFinalAttemptAfterQueueTimeout(finalQueue, options));
+      return (await this.#waitInQueuesAndSend(options)) ?? (await this.#makeFinalAttemptAfterQueueTimeout(finalQueue, options));
     } finally {
       this.#limiter.leave(finalQueue);
     }
@@ -167,7 +167,7 @@ export class KeyCall {
   }
 
   /** Takes a permit from the queue of each key, and then sends the call. Returns undefined if the wait ends first. */
-  async #waitInQueues(options: KeyOptions): Promise<Acquisition | undefined> {
+  async #waitInQueuesAndSend(options: KeyOptions): Promise<Acquisition | undefined> {
     const { waitMs = 0, signal } = options;
     const watchesHolder = waitMs === 0 && !this.#multiKeyNames;
     // The keys are sorted, so multi-key calls cannot deadlock on permits.
@@ -200,7 +200,7 @@ export class KeyCall {
    */
   async #makeFinalAttemptAfterQueueTimeout(finalQueue: KeyQueue, options: KeyOptions): Promise<Acquisition> {
     const endedAt = now();
-    if (!(await finalQueue.acquirePermit(Math.max(this.#retryDeadline(options), endedAt + 1000), options.signal))) throw overloadError(options.signal);
+    if (!(await finalQueue.acquirePermit(Math.max(this.#retryDeadline(options), endedAt + 1000), options.signal))) throw overloadErrorOrAbortReason(options.signal);
     try {
       const refusal = finalQueue.lastRefusal;
       if (refusal && refusal.response.sentAt >= Math.max(this.#startedAt, endedAt - RETRY_DELAY_MS)) this.#throwCopyOfEarlierCallsError(refusal);
@@ -258,7 +258,7 @@ export class KeyCall {
     const queue = this.#joinQueue("probe", "", MAX_CALLS_IN_FLIGHT_BEFORE_PROBING);
     const hasPermit = await queue.acquirePermit(Math.max(this.#retryDeadline(options), now() + 1000), options.signal);
     try {
-      if (!hasPermit) throw overloadError(options.signal);
+      if (!hasPermit) throw overloadErrorOrAbortReason(options.signal);
       this.#isNonWaitingRequest = true;
       return await this.#acquireWithRetries(options);
     } catch (error) {

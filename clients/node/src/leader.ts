@@ -9,7 +9,7 @@ import type { Worker } from "./worker.js";
  * A leader's work function that returns faster than this causes a warning. It has probably started a background task
  * and returned, which gives up the leadership.
  */
-const MIN_EXPECTED_WORK_DURATION_MS = 1000;
+const EARLY_RETURN_WARNING_THRESHOLD_MS = 1000;
 
 /** Implements `Holdfast.lead`: campaigns and runs the work until it settles during a term or the signal aborts. */
 export async function lead<T>(worker: Worker, work: Work<Lease, T>, signal?: AbortSignal): Promise<T> {
@@ -28,7 +28,7 @@ export async function lead<T>(worker: Worker, work: Work<Lease, T>, signal?: Abo
         void pollDuringTerm(worker, term, polling.signal);
         const startedAt = now();
         const result = await work(term.newLease(lock, "", response.slot));
-        if (term.mayWork() && now() - startedAt < MIN_EXPECTED_WORK_DURATION_MS) {
+        if (term.mayWork() && now() - startedAt < EARLY_RETURN_WARNING_THRESHOLD_MS) {
           const advice = "wait in the work until the lease's signal aborts, and stop that task then";
           worker.warnOnce(`the work has returned at once, so this process no longer leads; if it starts a scheduler or another task in the background, ${advice}`);
         }

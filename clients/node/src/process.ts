@@ -34,7 +34,7 @@ export class PollBatcher {
   readonly #closeController = new AbortController();
   /** "alone" until a second worker joins, "shared" while batching, and "refused" if the sidecar is too old for it. */
   #batchingState: "alone" | "shared" | "refused" = "alone";
-  #isSending = false;
+  #isSendLoopRunning = false;
 
   private constructor(private readonly sidecar: Sidecar) {}
 
@@ -86,7 +86,7 @@ export class PollBatcher {
     let finish: (response?: Response) => void;
     const response = new Promise<Response | undefined>((resolve) => this.#resolversByPendingPoll.set(poll, (finish = resolve)));
     signal?.addEventListener("abort", onAbort);
-    if (!this.#isSending) void this.#sendLoop();
+    if (!this.#isSendLoopRunning) void this.#sendLoop();
     return await response.finally(() => signal?.removeEventListener("abort", onAbort));
   }
 
@@ -95,7 +95,7 @@ export class PollBatcher {
    * larger requests.
    */
   async #sendLoop(): Promise<void> {
-    this.#isSending = true;
+    this.#isSendLoopRunning = true;
     while (this.#resolversByPendingPoll.size > 0) {
       await new Sleeper().sleep(BATCH_DELAY_MS);
       const batch = [...this.#resolversByPendingPoll];
@@ -109,6 +109,6 @@ export class PollBatcher {
         finish(entry ? { ...entry, status: batchResponse.status, sentAt: batchResponse.sentAt } : isRetryable(batchResponse) ? batchResponse : undefined);
       });
     }
-    this.#isSending = false;
+    this.#isSendLoopRunning = false;
   }
 }

@@ -136,7 +136,7 @@ export class CallLimiter {
     if (await waitUntilDequeued(waiters, sleeper, deadline, signal)) return;
     this.#heldRequestedOrWaitingKeyCount -= keys;
     this.#admitWaiters();
-    throw overloadError(signal);
+    throw overloadErrorOrAbortReason(signal);
   }
 
   /**
@@ -186,7 +186,7 @@ export class CallLimiter {
   }
 }
 
-export function overloadError(signal?: AbortSignal): unknown {
+export function overloadErrorOrAbortReason(signal?: AbortSignal): unknown {
   if (signal?.aborted) return signal.reason;
   return new UnavailableError(`the call has timed out behind other calls of this process; a pod holds or awaits at most ${MAX_HELD_OR_REQUESTED_KEYS_PER_POD} keys at once`);
 }

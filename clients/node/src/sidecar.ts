@@ -92,9 +92,9 @@ export class Sidecar {
   /**
    * Sends a request and parses the response. Never rejects: if no response arrives, the result has the status 0.
    *
-   * @param whileAlive whether to keep waiting after the timeout, as long as the sidecar responds to health checks
+   * @param waitsWhileSidecarIsAlive whether to keep waiting after the timeout, as long as the sidecar responds to health checks
    */
-  send(what: Request, timeoutMs = REQUEST_TIMEOUT_MS, signal?: AbortSignal, whileAlive = false): Promise<Response> {
+  send(outgoing: Request, timeoutMs = REQUEST_TIMEOUT_MS, signal?: AbortSignal, waitsWhileSidecarIsAlive = false): Promise<Response> {
     return new Promise((resolve) => {
       const sentAt = now();
       let isDone = false;
@@ -109,13 +109,13 @@ export class Sidecar {
         finish(0, { detail: `no sidecar responds at ${this.url} (${error.message}); ${advice}` });
       };
       const onTimeout = async (): Promise<void> => {
-        const isAlive = whileAlive && (await this.send(["GET", "/v1.0/healthz/outbound"], PING_TIMEOUT_MS)).status > 0;
+        const isAlive = waitsWhileSidecarIsAlive && (await this.send(["GET", "/v1.0/healthz/outbound"], PING_TIMEOUT_MS)).status > 0;
         if (isDone) return;
         if (isAlive) timer = setTimeout(() => void onTimeout(), PING_TIMEOUT_MS);
         else sent.destroy(new Error("timeout"));
       };
       let timer = setTimeout(() => void onTimeout(), timeoutMs);
-      const sent = this.#startRequest(what, signal).on("error", fail);
+      const sent = this.#startRequest(outgoing, signal).on("error", fail);
       sent.on("response", (received) => {
         let text = "";
         received.setEncoding("utf8").on("error", fail);

@@ -5,17 +5,17 @@ import { clearTimeout, setTimeout } from "./clock.js";
  * immediately.
  */
 export class Sleeper {
-  #isWoken = false;
+  #isWakePending = false;
   #resolveSleep: (() => void) | undefined;
 
   wake(): void {
-    this.#isWoken = true;
+    this.#isWakePending = true;
     this.#resolveSleep?.();
   }
 
   /** Waits until the time has passed, `wake` is called or the signal aborts. Never rejects. */
   async sleep(ms: number, signal?: AbortSignal): Promise<void> {
-    if (ms > 0 && !this.#isWoken && !signal?.aborted) {
+    if (ms > 0 && !this.#isWakePending && !signal?.aborted) {
       const wake = (): void => this.wake();
       const timer = setTimeout(wake, ms);
       signal?.addEventListener("abort", wake);
@@ -23,6 +23,6 @@ export class Sleeper {
       signal?.removeEventListener("abort", wake);
       clearTimeout(timer);
     }
-    this.#isWoken = false;
+    this.#isWakePending = false;
   }
 }

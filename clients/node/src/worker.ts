@@ -9,7 +9,7 @@ import type { Term } from "./term.js";
 /** The process-wide state for one lock of mode Leader or Shards. */
 interface ProcessWideLockState {
   /** The most recent fencing token of each shard. A leader uses the key 0. */
-  readonly lastTokenByShard: Map<number, number>;
+  readonly lastFencingTokenByShard: Map<number, number>;
   readonly loggedWarnings: Set<string>;
   hasWorker?: boolean;
 }
@@ -20,7 +20,7 @@ export class Worker {
    * The state of each lock, by URL. All clients of the process share it, because an older sidecar cannot distinguish
    * two workers in the same pod.
    */
-  static readonly #localLockStates = new Map<string, ProcessWideLockState>();
+  static readonly #lockStatesByUrl = new Map<string, ProcessWideLockState>();
 
   /** Times the delay between polls. Each event from the sidecar wakes it, so that the worker polls immediately. */
   readonly sleeper = new Sleeper();
@@ -43,8 +43,8 @@ export class Worker {
    * lock.
    */
   static async run<T>(sidecar: Sidecar, lock: string, run: (worker: Worker) => Promise<T>): Promise<T> {
-    const lockState = Worker.#localLockStates.get(sidecar.url + lockPath(lock)) ?? { lastTokenByShard: new Map<number, number>(), loggedWarnings: new Set<string>() };
-    Worker.#localLockStates.set(sidecar.url + lockPath(lock), lockState);
+    const lockState = Worker.#lockStatesByUrl.get(sidecar.url + lockPath(lock)) ?? { lastFencingTokenByShard: new Map<number, number>(), loggedWarnings: new Set<string>() };
+    Worker.#lockStatesByUrl.set(sidecar.url + lockPath(lock), lockState);
     if (lockState.hasWorker) throw new NestedError(`this process already runs work for ${lock}; do both in the same call`);
     lockState.hasWorker = true;
     const worker = new Worker(sidecar, lock, lockState);
@@ -88,8 +88,8 @@ export class Worker {
    * resign request for a used token may still be in flight, and would release the lock while new work runs.
    */
   admitTerm(shard: number, term: Term): boolean {
-    const isNew = this.lockState.lastTokenByShard.get(shard) !== term.token;
-    this.lockState.lastTokenByShard.set(shard, term.token);
+    const isNew = this.lockState.lastFencingTokenByShard.get(shard) !== term.token;
+    this.lockState.lastFencingTokenByShard.set(shard, term.token);
     return isNew && term.mayWork();
   }
 

@@ -77,7 +77,7 @@ def test_error_in_the_start_of_the_renewals_releases_the_lock(locks, monkeypatch
 
     with monkeypatch.context() as patch, pytest.raises(TimeoutError):
         patch.setattr(THREAD_RUNTIME, "start", start)
-        patch.setattr(THREAD_RUNTIME, "_timer_lock", threading.Lock())
+        patch.setattr(THREAD_RUNTIME, "_timer_running_lock", threading.Lock())
         CALLS[call](client, pytest.fail)
 
     limit = threading.Timer(5, rival.close)  # That is less than the validity.

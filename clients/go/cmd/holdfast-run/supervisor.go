@@ -27,8 +27,8 @@ const (
 	validityWaitTimeout = 5 * time.Second
 	// leaseCheckInterval is the longest time between two checks of the lease while the program runs.
 	leaseCheckInterval = 100 * time.Millisecond
-	// killTimeout is how long processes may survive SIGKILL before killAll reports them.
-	killTimeout = 10 * time.Second
+	// exitAfterKillTimeout is how long processes may survive SIGKILL before killAll reports them.
+	exitAfterKillTimeout = 10 * time.Second
 )
 
 var (
@@ -48,7 +48,7 @@ type supervisor struct {
 	abort                func(int, error)
 	receivedTerminations chan os.Signal
 	signalsToForward     chan os.Signal
-	// programMutex is held while the program runs, so that reapInStandby does not reap its processes, and
+	// programMutex is held while the program runs, so that reapZombiesInStandby does not reap its processes, and
 	// logIgnoredSignals does not log its signals.
 	programMutex sync.Mutex
 }
@@ -80,7 +80,7 @@ func supervise(o options, programPath string, abort func(int, error)) (int, erro
 		log.Print("this is not process 1; if it is killed, the program's children may go on")
 	}
 	time.AfterFunc(time.Minute, func() { warnIfNoReadinessProbe(o) })
-	go s.reapInStandby()
+	go s.reapZombiesInStandby()
 	ignored := make(chan os.Signal, 1)
 	signal.Notify(ignored, forwarded...)
 	go s.logIgnoredSignals(ignored)
@@ -110,9 +110,9 @@ func supervise(o options, programPath string, abort func(int, error)) (int, erro
 	return exitCodeSignalBase + int((<-s.receivedTerminations).(syscall.Signal)), nil
 }
 
-// reapInStandby reaps zombie processes while the program is not running. As PID 1, the supervisor inherits the orphans
+// reapZombiesInStandby reaps zombie processes while the program is not running. As PID 1, the supervisor inherits the orphans
 // of kubectl exec and of exec probes.
-func (s *supervisor) reapInStandby() {
+func (s *supervisor) reapZombiesInStandby() {
 	ended := make(chan os.Signal, 1)
 	signal.Notify(ended, syscall.SIGCHLD)
 	for range ended {
@@ -330,7 +330,7 @@ func stopReason(lease holdfast.Lease) string {
 func (s *supervisor) killAll(p *program) {
 	startedAt, retryDelay := time.Now(), time.Millisecond
 	for areAllGone := false; !areAllGone; _, areAllGone = p.reap() {
-		if isRefused := p.kill(); isRefused || time.Since(startedAt) > killTimeout {
+		if isRefused := p.kill(); isRefused || time.Since(startedAt) > exitAfterKillTimeout {
 			if os.Getpid() == 1 { // When PID 1 exits, the kernel kills all other processes of the container.
 				s.abort(exitCodeSupervisorFailure, errors.New("a process is left after SIGKILL, so the container ends"))
 			}

@@ -19,7 +19,7 @@ class EndCallbacks:
         self._name = name
         self._mutex = threading.Lock()
         self._pending: list[Callable[[], object]] = []
-        self._is_running_predicates: list[Callable[[], bool]] = []
+        self._callback_running_checks: list[Callable[[], bool]] = []
 
     def add(self, callback: Callable[[], object]) -> None:
         self._pending.append(
@@ -32,10 +32,10 @@ class EndCallbacks:
             while self._pending:
                 job = functools.partial(self._invoke, self._pending.pop(0))
                 try:
-                    self._is_running_predicates.append(self._runtime.start(job))
+                    self._callback_running_checks.append(self._runtime.start(job))
                 except RuntimeError:  # Python 3.12 refuses to start a thread during interpreter shutdown.
                     run_blocking(job())
-            return any(is_running() for is_running in self._is_running_predicates)
+            return any(is_running() for is_running in self._callback_running_checks)
 
     async def _invoke(self, callback: Callable[[], object]) -> None:
         try:

@@ -7,7 +7,7 @@ from ._clock import Duration
 from ._errors import HoldfastError, LeaseLostError
 from ._formats import Key, key_name
 from ._keys import KeyCall
-from ._leader import await_leadership, campaign, log_failure, warn_on_early_return
+from ._leader import await_leadership, campaign, log_work_failure, warn_on_early_return
 from ._lease import Lease, Shard, lease_of
 from ._runtime import ASYNCIO_RUNTIME, THREAD_RUNTIME, run_blocking
 from ._shards import ShardRunner
@@ -116,7 +116,7 @@ class Client:
         with campaign(self._sidecar, lock) as worker:
             while True:
                 term = run_blocking(await_leadership(worker))
-                with suppress(LeaseLostError), _hold_term(term, log_failure), warn_on_early_return(worker, term):
+                with suppress(LeaseLostError), _hold_term(term, log_work_failure), warn_on_early_return(worker, term):
                     return work(lease_of(term, lock))
 
     def join_shards(self, lock: str) -> None:
@@ -214,7 +214,7 @@ class AsyncClient:
             while True:
                 term = await await_leadership(worker)
                 with suppress(LeaseLostError):
-                    async with _hold_term_async(term, log_failure):
+                    async with _hold_term_async(term, log_work_failure):
                         with warn_on_early_return(worker, term):
                             return await work(lease_of(term, lock))
 

@@ -13,9 +13,9 @@ from ._queue import FailedOutcome, KeyQueue, Waiter, limiter_for, overload_error
 from ._sidecar import PING_TIMEOUT, REQUEST_TIMEOUT, RETRY_DELAY, Json, Request, Response, Sidecar, lock_path
 from ._term import Term
 
-_MAX_REQUEST_WAIT = 300  # The longest wait that the sidecar accepts in one request, in seconds.
+_MAX_KEY_WAIT_PER_REQUEST = 300  # The longest wait that the sidecar accepts in one request, in seconds.
 _MAX_KEEP_FOR = 24 * 3600
-_MAX_EXPIRED_GRANTS = 3  # A call fails after this many leases that had expired when their response arrived.
+_MAX_EXPIRED_GRANTS_PER_CALL = 3  # A call fails after this many leases that had expired when their response arrived.
 _MAX_KEYS_PER_CALL = 16  # The sidecar rejects a call with more keys.
 _MAX_CONCURRENT_CALLS_PER_KEY = 4
 _MAX_CONCURRENT_MULTI_KEY_CALLS_PER_KEY = 32
@@ -61,7 +61,7 @@ class KeyCall:
             )
         self._name = f"{lock}/{', '.join(names)}"
         self._qualified_key_ids = [f"{lock}/{name} at {sidecar.url}" for name in names]
-        self._unanswered_body: Json | None = None  # The body of a sent request that has no response yet.
+        self._unanswered_request_body: Json | None = None  # The body of a sent request that has no response yet.
         self._term: Term | None = None
         self._limiter = limiter_for(sidecar)
         self._waiter = Waiter(sidecar, min(len(set(names)), _MAX_KEYS_PER_CALL))
@@ -99,7 +99,7 @@ class KeyCall:
             term.cleanups.append(lambda: self._limiter.free_keys(self._waiter))
         except BaseException:
             self._limiter.free_keys(self._waiter)
-            if pending := self._unanswered_body:
+            if pending := self._unanswered_request_body:
                 self._sidecar.runtime.start(lambda: self._cancel_request(pending))
             raise
         renewal = Request("POST", f"/v1/leases/{term.grant['leaseId']}/renew")
@@ -111,7 +111,7 @@ class KeyCall:
             await term.release()
             raise
         if self._keep_for:
-            term.keep_for_request = _release_request(term.grant, f"?keepFor={round(self._keep_for * 1000)}ms")
+            term.keep_for_release_request = _release_request(term.grant, f"?keepFor={round(self._keep_for * 1000)}ms")
         # Record the held keys, to detect nested calls. If the lock allows several holders, a nested call may acquire
         # the same key, so record "" instead of its name.
         _held_keys.set((*outer, *((key, term) for key in ([""] if "slot" in term.grant else self._qualified_key_ids))))
@@ -147,13 +147,13 @@ class KeyCall:
             not self._wait and "keys" not in self._body_without_wait,
             False,
         )
-        return await self._wait_in_queues() or await self._try_once_after_queue_timeout(final_queue)
+        return await self._wait_in_queues_and_send() or await self._try_once_after_queue_timeout(final_queue)
 
     def _key_queue(self, kind: _QueueKind, key: object, initial_permits: int, max_permits: int = 0) -> KeyQueue:
         """Returns this call's queue of one kind for one key. Callers that hold another key have their own queues."""
         return self._limiter.queue((kind, self._holds_other_key, key), initial_permits, max_permits or initial_permits)
 
-    async def _wait_in_queues(self) -> Term | None:
+    async def _wait_in_queues_and_send(self) -> Term | None:
         """Takes a permit from the queue of each key, and then sends the call. Returns None if the wait ends first."""
         if "keys" in self._body_without_wait:  # The keys are sorted, so multi-key calls cannot deadlock on permits.
             key_ids = sorted(set(self._qualified_key_ids))
@@ -287,9 +287,9 @@ class KeyCall:
         ``_try_acquire`` passes ``wait_fields``, which replace the call's wait in the body of the request.
         """
         expired_grants = 0
-        while expired_grants < _MAX_EXPIRED_GRANTS:
+        while expired_grants < _MAX_EXPIRED_GRANTS_PER_CALL:
             self._sidecar.require_open()
-            earlier = self._unanswered_body
+            earlier = self._unanswered_request_body
             if earlier and wait_fields:
                 response = await self._sidecar.send(
                     Request("POST", self._path, earlier), PING_TIMEOUT, is_long_running=True
@@ -300,7 +300,7 @@ class KeyCall:
                 )
             self._last_response, elapsed = response, now() - self._started_at
             if response.status:
-                self._unanswered_body = None
+                self._unanswered_request_body = None
             if "leaseId" in response.body:
                 term = Term(self._sidecar, self._name, response.body, response.sent_at, _release_request(response.body))
                 if not term.stop_error():
@@ -321,14 +321,16 @@ class KeyCall:
 
     async def _send_new_request(self, wait_fields: Json | None) -> Response:
         left = (
-            0 if self._is_non_waiting_request else min(max(self._started_at + self._wait - now(), 0), _MAX_REQUEST_WAIT)
+            0
+            if self._is_non_waiting_request
+            else min(max(self._started_at + self._wait - now(), 0), _MAX_KEY_WAIT_PER_REQUEST)
         )
         watches_holder = self._watches_holder and not self._is_non_waiting_request
         wait = wait_fields or ({"waitFor": "vanished"} if watches_holder else {"wait": f"{math.ceil(left * 1000)}ms"})
         self._body_without_wait["requestId"] = os.urandom(16).hex()
-        self._unanswered_body = self._body_without_wait | wait
+        self._unanswered_request_body = self._body_without_wait | wait
         # Send this process's PID. If the process freezes, the sidecar can then drop its waiting requests.
-        request = Request("POST", self._path, self._unanswered_body, f"Holdfast-Pid: {os.getpid()}\r\n")
+        request = Request("POST", self._path, self._unanswered_request_body, f"Holdfast-Pid: {os.getpid()}\r\n")
         return await self._sidecar.send(request, left + PING_TIMEOUT, is_long_running=True)
 
     async def _fetch_lease_after_lost_response(self, original: Json) -> Response:

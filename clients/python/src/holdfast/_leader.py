@@ -33,7 +33,7 @@ async def await_leadership(worker: Worker) -> Term:
         if token := response.body.get("fencingToken"):
             resignation = worker.new_resign_request({"fencingToken": token})
             term = Term(sidecar, worker.lock, response.body, response.sent_at, resignation)
-            if worker.try_start_term(0, term):
+            if worker.admit_term(0, term):
                 break
             await term.release()
             await sidecar.sleep(RETRY_DELAY)
@@ -66,7 +66,7 @@ def warn_on_early_return(worker: Worker, term: Term) -> Iterator[None]:
 
 
 @contextlib.contextmanager
-def log_failure(term: Term) -> Iterator[None]:
+def log_work_failure(term: Term) -> Iterator[None]:
     """Logs why a leader's work ended with an exception, and re-raises it.
 
     The exception might otherwise go unnoticed, because applications often never await the task or future of ``lead``.

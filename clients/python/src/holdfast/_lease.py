@@ -61,7 +61,7 @@ class Lease:
             raise HoldfastError("this process has inherited the lease by a fork; call to_thread in its parent")
 
         def run() -> T:
-            with self._term.thread_tracker.track_blocking_call():
+            with self._term.thread_tracker.track_to_thread_call():
                 # Check the lease only after registering this thread. Then either the exiting ``async with`` block sees
                 # the thread and waits for it, or this check sees that the block has exited.
                 self.check()

@@ -57,7 +57,7 @@ class LockStore:
         # For keys that were released with keepFor, the time until which they cannot be acquired.
         self._keep_for_end_by_key: dict[tuple[str, str], float] = {}
         # The time of each worker's last poll, by lock and worker ID, in the order in which the workers arrived.
-        self._last_poll_times: dict[str, dict[str, float]] = {}
+        self._poll_times_by_lock: dict[str, dict[str, float]] = {}
         self._ended_request_ids: set[str] = set()  # IDs of requests that may no longer acquire or renew a key.
 
     def declare_shards(self, lock: str, shards: int) -> None:
@@ -178,12 +178,12 @@ class LockStore:
             return 200, {"mode": mode}
         workers = {
             each: at
-            for each, at in self._last_poll_times.get(lock, {}).items()
+            for each, at in self._poll_times_by_lock.get(lock, {}).items()
             if now() - at < _WORKER_TIMEOUT_SECONDS[mode]
         }
         if wants_more:
             workers[worker] = now()
-        self._last_poll_times[lock], order = workers, [*workers]
+        self._poll_times_by_lock[lock], order = workers, [*workers]
         grants = []
         for number, name in enumerate(map(str, range(self._shard_counts[lock])) if mode == "Shards" else [""]):
             is_assigned = worker in order and order[number % len(order)] == worker
@@ -205,7 +205,7 @@ class LockStore:
         if token:
             self._holders = {entry: holder for entry, holder in self._holders.items() if holder.token != token}
         else:
-            self._last_poll_times.get(lock, {}).pop(worker, None)
+            self._poll_times_by_lock.get(lock, {}).pop(worker, None)
             self.hand_over(lock, pod, worker)
         return self._poll(pod, lock, worker, wants_more=False)
 

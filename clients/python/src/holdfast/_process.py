@@ -50,7 +50,7 @@ class PollBatcher:
         self.stream = EventStream(sidecar, Request("GET", f"{self._path}/events"), self.is_batching, self._on_event)
         self._wake_callback_by_lock: dict[str, Callable[[], object]] = {}  # By lock name.
         self._start_once = iter([True])  # A lock-free once flag: only one thread can take the single item.
-        self._stop_sending: Callable[[], object] | None = None  # None until a second worker joins.
+        self._cancel_send_loop: Callable[[], object] | None = None  # None until a second worker joins.
         self._is_batching_unsupported = False  # Set if the sidecar is too old for batched polls.
         self._is_closed = False
         self._pending: deque[_BatchedPoll] = deque()
@@ -70,7 +70,7 @@ class PollBatcher:
         if self._is_closed:
             return False
         if len(self._wake_callback_by_lock) > 1 and next(self._start_once, False):
-            self._stop_sending = self._sidecar.runtime.start_shielded(self._send_loop)
+            self._cancel_send_loop = self._sidecar.runtime.start_shielded(self._send_loop)
             self.stream.start()
         return True
 
@@ -87,14 +87,14 @@ class PollBatcher:
         # Check again, because a worker may have joined concurrently, before _is_closed was set.
         if self._is_closed and not self._wake_callback_by_lock:
             self.stream.close()
-            if self._stop_sending:
-                self._stop_sending()
+            if self._cancel_send_loop:
+                self._cancel_send_loop()
         elif self.is_batching():
             self._pending.append(_BatchedPoll(self._sidecar, {"lock": lock, "worker": worker, "ended": True}))
         self._poll_added.set()
 
     def is_batching(self) -> bool:
-        return self._stop_sending is not None and not self._is_batching_unsupported and self.stream.is_running()
+        return self._cancel_send_loop is not None and not self._is_batching_unsupported and self.stream.is_running()
 
     def _on_event(self, data: bytes) -> None:
         """Wakes the workers of the locks that a sidecar event lists, or all workers if it lists none."""

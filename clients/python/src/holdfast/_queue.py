@@ -25,13 +25,13 @@ from ._fork import after_fork
 from ._runtime import AsyncioRuntime, sleep_or_wake
 from ._sidecar import REQUEST_TIMEOUT, RETRY_DELAY, Response, Sidecar
 
-_MAX_POD_KEYS = 1000  # The sidecar's limit on the keys that a pod holds or requests at once.
+_MAX_KEYS_PER_POD = 1000  # The sidecar's limit on the keys that a pod holds or requests at once.
 # The part of the pod's keys kept for non-blocking calls and for callers that hold a key.
 _KEYS_RESERVED_FOR_PRIORITY_CALLS = 100
 _MAX_SHARED_PERMITS = 256  # The pool of extra permits from which all key queues grow.
 # The part of the shared permits that only multi-key calls may use, so that they seldom queue behind a call that waits
 # for some other key.
-_PERMITS_RESERVED_FOR_MULTI_KEY_CALLS = 64
+_SHARED_PERMITS_RESERVED_FOR_MULTI_KEY_CALLS = 64
 _MAX_PENDING_CANCELLATIONS = 4  # With this many cancellations in flight, new calls without priority must wait.
 _random = random.SystemRandom()
 
@@ -89,12 +89,12 @@ def _first_waiters(waiters: OrderedWaiters, count: int) -> list[Waiter]:
 class KeyQueue:
     """A FIFO queue of the calls of one kind for one key. The first few hold its permits, and may go to the sidecar."""
 
-    def __init__(self, initial_permits: int, max_permits: int, shared_permits: "dict[KeyQueue, int]") -> None:
+    def __init__(self, initial_permits: int, max_permits: int, borrowed_by_queue: "dict[KeyQueue, int]") -> None:
         self.last_refusal: FailedOutcome | None = None
         self.last_failure: FailedOutcome | None = None
         self._initial_permits = initial_permits
         self._max_permits = max_permits
-        self._borrowed_permits_by_queue = shared_permits
+        self._borrowed_permits_by_queue = borrowed_by_queue
         self._waiters: OrderedWaiters = OrderedDict()
 
     async def acquire_permit(self, waiter: Waiter, deadline: float) -> bool:
@@ -104,7 +104,7 @@ class KeyQueue:
         """
         self._waiters[waiter] = None
         shared = self._borrowed_permits_by_queue
-        limit = _MAX_SHARED_PERMITS - (0 if waiter.key_count > 1 else _PERMITS_RESERVED_FOR_MULTI_KEY_CALLS)
+        limit = _MAX_SHARED_PERMITS - (0 if waiter.key_count > 1 else _SHARED_PERMITS_RESERVED_FOR_MULTI_KEY_CALLS)
         if self._permit_count() < min(len(self._waiters), self._max_permits) and sum(shared.copy().values()) < limit:
             shared[self] = min(shared.get(self, 0) + 1, self._max_permits - self._initial_permits)
             self._wake_permit_holders()
@@ -213,12 +213,12 @@ class CallLimiter:
         return not is_throttled and self._fits_pod_key_limit(waiter, has_priority=has_priority)
 
     def _fits_pod_key_limit(self, waiter: Waiter, *, has_priority: bool) -> bool:
-        limit = _MAX_POD_KEYS - (0 if has_priority else _KEYS_RESERVED_FOR_PRIORITY_CALLS)
+        limit = _MAX_KEYS_PER_POD - (0 if has_priority else _KEYS_RESERVED_FOR_PRIORITY_CALLS)
         return sum(self._keys_in_use.copy().values()) + waiter.key_count <= limit
 
     def _all_calls_fit_pod_key_limit(self) -> bool:
         demand = self._keys_in_use_or_waiting
-        return len(demand) <= _MAX_POD_KEYS and sum(demand.copy().values()) <= _MAX_POD_KEYS
+        return len(demand) <= _MAX_KEYS_PER_POD and sum(demand.copy().values()) <= _MAX_KEYS_PER_POD
 
 
 # The limiters by sidecar URL. Threads and event loops have separate ones, because a blocking call must not wait behind
@@ -239,6 +239,6 @@ def limiter_for(sidecar: Sidecar) -> CallLimiter:
 
 def overload_error() -> UnavailableError:
     return UnavailableError(
-        f"the call has timed out behind other calls of this process; a pod holds or awaits at most {_MAX_POD_KEYS} keys"
+        f"the call has timed out behind other calls of this process; a pod holds or awaits at most {_MAX_KEYS_PER_POD} keys"
         " at once"
     )

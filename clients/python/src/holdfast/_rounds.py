@@ -1,7 +1,7 @@
 from collections.abc import Mapping
 
 DEFAULT_HAND_OVER_TIMEOUT = 30  # In seconds. Used if the sidecar does not report the timeout.
-_MAX_WARNING_INTERVAL = 600
+_MAX_WARNING_INTERVAL_SECONDS = 600
 
 
 class LongRoundMonitor:
@@ -21,9 +21,9 @@ class LongRoundMonitor:
         ages = {shard: now - start for shard, start in sorted(starts.items()) if now - start > timeout}
         if not ages or now < self._next_warning_at:
             return None
-        if now - self._next_warning_at > _MAX_WARNING_INTERVAL:
+        if now - self._next_warning_at > _MAX_WARNING_INTERVAL_SECONDS:
             self._warning_interval = 0  # Reset the backoff, because no round has been long for a while.
-        self._warning_interval = min(max(2 * self._warning_interval, timeout), _MAX_WARNING_INTERVAL)
+        self._warning_interval = min(max(2 * self._warning_interval, timeout), _MAX_WARNING_INTERVAL_SECONDS)
         self._next_warning_at = now + self._warning_interval
 
         oldest = max(ages, key=lambda shard: ages[shard])

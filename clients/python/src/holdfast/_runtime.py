@@ -77,7 +77,7 @@ def run_blocking(coroutine: Coroutine[Any, Any, T]) -> T:
     raise AssertionError("a coroutine has suspended without an event loop")
 
 
-def run_despite_signals(job: Job) -> None:
+def run_restarting_on_interrupt(job: Job) -> None:
     """Runs a job that waits for work to stop, and restarts it if a signal handler interrupts it with an exception.
 
     The first exception is re-raised when the job has completed, or after the third interruption.
@@ -121,7 +121,7 @@ class ThreadRuntime:
 
     def _reset(self) -> None:
         self._scheduled_jobs: dict[Job, float] = {}
-        self._timer_lock = threading.Lock()
+        self._timer_running_lock = threading.Lock()
 
     def start(self, job: Job) -> Callable[[], bool]:
         """Runs a job in a new thread, and returns a function that reports whether it is still running."""
@@ -141,7 +141,7 @@ class ThreadRuntime:
         """
         self._scheduled_jobs[job] = now() + seconds
         try:
-            if not self._timer_lock.locked():
+            if not self._timer_running_lock.locked():
                 self.start(self._run_timer)
         except BaseException:
             # Unschedule the job. Otherwise a later timer thread would run it, and start renewing a key that is not in
@@ -153,7 +153,7 @@ class ThreadRuntime:
     async def _run_timer(self) -> None:
         # Check for jobs again after releasing the lock. A caller that added one while the lock was held has not started
         # another timer.
-        while self._scheduled_jobs and (timer_lock := self._timer_lock).acquire(blocking=False):
+        while self._scheduled_jobs and (timer_lock := self._timer_running_lock).acquire(blocking=False):
             try:
                 Wakeup().wait(0.02)  # Avoid time.sleep, which applications often mock in tests.
                 for job, due in self._scheduled_jobs.copy().items():

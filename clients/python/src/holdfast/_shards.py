@@ -9,7 +9,7 @@ from ._fork import ForkDetector
 from ._formats import fence_name
 from ._lease import Shard
 from ._rounds import DEFAULT_HAND_OVER_TIMEOUT, LongRoundMonitor
-from ._runtime import AsyncioRuntime, run_despite_signals, sleep_or_wake
+from ._runtime import AsyncioRuntime, run_restarting_on_interrupt, sleep_or_wake
 from ._sidecar import RETRY_DELAY, Response, log
 from ._term import POLLS_PER_LEASE, Term
 from ._worker import Worker
@@ -60,7 +60,7 @@ class ShardRunner:
                 draining = self._sidecar.runtime.start_restarting_on_cancel(self._finish_work_and_resign)
                 await self._sidecar.wait_while(lambda: draining.is_running)
             elif not worker.fork_detector.is_forked():
-                run_despite_signals(self._finish_work_and_resign)
+                run_restarting_on_interrupt(self._finish_work_and_resign)
 
     def _apply_response(self, response: Response) -> None:
         """Updates the terms of the running shards from a poll response, and starts work for newly granted shards."""
@@ -94,7 +94,7 @@ class ShardRunner:
         if self._running_terms_by_shard.get(shard.number) is not term:
             return  # The task was restarted after a cancellation, but its first run has already released the shard.
         try:
-            if self._worker.try_start_term(shard.number, term) and self._accepts_shards and not term.is_forked():
+            if self._worker.admit_term(shard.number, term) and self._accepts_shards and not term.is_forked():
                 term.fork_detector = ForkDetector()
                 term.start_watchdog()
                 if isinstance(self._sidecar.runtime, AsyncioRuntime):

@@ -8,7 +8,7 @@ from ._callbacks import EndCallbacks
 from ._clock import now
 from ._errors import ClosedError, HoldfastError, LeaseLostError
 from ._fork import ForkDetector
-from ._runtime import AsyncioRuntime, Wakeup, run_despite_signals, sleep_or_wake
+from ._runtime import AsyncioRuntime, Wakeup, run_restarting_on_interrupt, sleep_or_wake
 from ._sidecar import REQUEST_TIMEOUT, RETRY_DELAY, Json, Request, Sidecar, log
 from ._threads import LeftoverWork, WorkThreadTracker
 from ._validity import Validity
@@ -43,7 +43,7 @@ class Term:
         self.is_renewing = True
         self.cleanups: list[Callable[[], object]] = []  # Called on release, mostly to cancel background jobs.
         # The release request with keepFor, which replaces the normal one if the work succeeds.
-        self.keep_for_request: Request | None = None
+        self.keep_for_release_request: Request | None = None
         self._sidecar = sidecar
         self._release_request = release
         self._loss_reason = ""
@@ -103,9 +103,9 @@ class Term:
             self.validity.mark_must_stop()
         for waiter in (self._state_changed, *self._sleeper_wakeups.copy()):
             waiter.set()
-        self._cancel_after(0)
+        self._reschedule_cancellation(0)
 
-    def _cancel_after(self, seconds: float) -> None:
+    def _reschedule_cancellation(self, seconds: float) -> None:
         """Reschedules the cancellation of the async block, if there is one. It is immediate if the work must stop."""
         if self._timeout_scope and not self._timeout_scope.expired():
             self._timeout_scope.reschedule(
@@ -134,7 +134,7 @@ class Term:
     def _extend(self, grant: Json, sent_at: float) -> None:
         """Extends the validity by a grant. If the grant announces a hand-over, also tells the work to stop."""
         self.validity.extend(sent_at + grant.get("waitedMs", 0) / 1000, grant.get("validForMs", 0) / 1000)
-        self._cancel_after(0 if self._loss_reason else self.validity.work_time_left())
+        self._reschedule_cancellation(0 if self._loss_reason else self.validity.work_time_left())
         if grant.get("handingOver"):
             self.stop(_HANDING_OVER_REASON)
 
@@ -213,14 +213,14 @@ class Term:
         except TimeoutError as error:
             if not scope.expired() or not isinstance(error.__context__, asyncio.CancelledError):
                 raise
-            self._on_cancelled()
+            self._on_timeout_scope_expired()
             raise self.stop_error() or error from None
         finally:
             self._timeout_scope = None
             if scope.expired():
-                self._on_cancelled()
+                self._on_timeout_scope_expired()
 
-    def _on_cancelled(self) -> None:
+    def _on_timeout_scope_expired(self) -> None:
         """Marks the lease as expired after the block's timeout has fired, unless the work was already told to stop."""
         if not self.validity.must_stop:
             self.stop(self.validity.expiry_reason())
@@ -238,7 +238,7 @@ class Term:
     def finish_blocking(self, *, has_failed: bool) -> None:
         """Runs ``finish`` for the blocking client, and resumes it if a signal handler interrupts it."""
         try:
-            run_despite_signals(lambda: self.finish(has_failed=has_failed))
+            run_restarting_on_interrupt(lambda: self.finish(has_failed=has_failed))
         finally:
             if not self.is_released and not self.is_forked():
                 self._mark_released()  # Work is still running, so let the lease expire instead of releasing it.
@@ -251,7 +251,7 @@ class Term:
         is_interrupted = bool(self.stop_error() or (has_failed and is_async))
         if is_interrupted:
             self.stop()
-        thread_checks, is_running = self._wait_for_threads(is_interrupted), True
+        thread_checks, is_running = self._poll_leftover_threads(is_interrupted), True
 
         def is_work_running() -> bool:
             nonlocal is_running
@@ -261,13 +261,13 @@ class Term:
         try:
             await self._sidecar.wait_while(is_work_running)
         finally:
-            keep_for_request = None if has_failed else self.keep_for_request
-            if not is_running and not await self.release(keep_for_request) and keep_for_request:
+            keep_for_release_request = None if has_failed else self.keep_for_release_request
+            if not is_running and not await self.release(keep_for_release_request) and keep_for_release_request:
                 log.warning("%s is done, but the sidecar did not save that, so it may run again", self.name)
             elif is_running and is_async:  # A signal handler interrupted the wait, so let the lease expire.
                 self._mark_released()
 
-    def _wait_for_threads(self, is_interrupted: bool) -> Iterator[bool]:
+    def _poll_leftover_threads(self, is_interrupted: bool) -> Iterator[bool]:
         """Yields True for as long as another thread may still be running part of the work.
 
         For a thread that is known to belong to the work, the lease keeps being renewed. For a thread that only might
@@ -277,7 +277,7 @@ class Term:
         work_seen_at, warn_at = now(), now() + REQUEST_TIMEOUT
         while (
             found := LeftoverWork.CONFIRMED
-            if self.thread_tracker.blocking_call_threads
+            if self.thread_tracker.to_thread_call_thread_ids
             else is_interrupted and self.thread_tracker.find_leftover_work()
         ):
             if found is LeftoverWork.CONFIRMED and self.is_renewing:
@@ -308,14 +308,14 @@ class Term:
         self.cleanups.clear()
         self._sidecar.close_callbacks.discard(self.stop)
 
-    async def release(self, instead: Request | None = None) -> bool:
-        """Ends the term, sends the release request (or ``instead``), and returns whether the sidecar confirmed it.
+    async def release(self, override: Request | None = None) -> bool:
+        """Ends the term, sends the release request (or ``override``), and returns whether the sidecar confirmed it.
 
         It retries while the sidecar is unavailable, because a restarted sidecar resumes the lease. If all attempts
         fail, the lease expires.
         """
         request, until = (
-            instead or self._release_request,
+            override or self._release_request,
             now() + min(max(self.validity.remaining(), 1), REQUEST_TIMEOUT),
         )
         self._mark_released()

@@ -21,7 +21,7 @@ _enclosing_trackers: ContextVar[tuple["WorkThreadTracker", ...]] = ContextVar("h
 
 # When each cancelled run_in_executor call was first seen. Such a call cannot belong to work that started after that
 # time.
-_cancellation_seen_at: weakref.WeakKeyDictionary[Future, float] = weakref.WeakKeyDictionary()
+_cancellation_first_seen_at: weakref.WeakKeyDictionary[Future, float] = weakref.WeakKeyDictionary()
 
 
 class LeftoverWork(enum.IntEnum):
@@ -37,8 +37,8 @@ class WorkThreadTracker:
     """Tracks which threads belong to the work of one term."""
 
     def __init__(self) -> None:
-        self.blocking_call_threads: set[int] = set()  # IDs of the threads that are running a Lease.to_thread call.
-        self._validity_reader_threads: set[int] = set()
+        self.to_thread_call_thread_ids: set[int] = set()  # IDs of the threads that are running a Lease.to_thread call.
+        self._validity_reader_thread_ids: set[int] = set()
         self._entered_at: float | None = None
         # The futures of the thread pool calls that were running when find_leftover_work first inspected the threads.
         self._futures_at_first_search: set[Future] | None = None
@@ -52,22 +52,22 @@ class WorkThreadTracker:
         self._entered_at = now()
 
     @contextlib.contextmanager
-    def track_blocking_call(self) -> Iterator[None]:
+    def track_to_thread_call(self) -> Iterator[None]:
         """Registers the current thread as running a ``Lease.to_thread`` call for the duration of the block."""
-        self.blocking_call_threads.add(ident := threading.get_ident())
+        self.to_thread_call_thread_ids.add(ident := threading.get_ident())
         try:
             yield
         finally:
-            self._validity_reader_threads.discard(ident)
-            self.blocking_call_threads.discard(ident)
+            self._validity_reader_thread_ids.discard(ident)
+            self.to_thread_call_thread_ids.discard(ident)
 
     def record_thread_read_validity(self) -> None:
         """Records that the current thread has called ``Lease.valid_for``, and may rely on the result."""
-        self._validity_reader_threads.add(threading.get_ident())
+        self._validity_reader_thread_ids.add(threading.get_ident())
 
     def find_leftover_work(self) -> LeftoverWork:
         """Inspects the other threads for calls that failed or cancelled work has left running."""
-        if self._entered_at is None and self._validity_reader_threads <= {threading.get_ident()}:
+        if self._entered_at is None and self._validity_reader_thread_ids <= {threading.get_ident()}:
             return LeftoverWork.NONE
         if now() < self._next_search_at:
             return self._last_result
@@ -75,12 +75,14 @@ class WorkThreadTracker:
             calls = self.busy_threads()
         except GcImminentError:
             return self._last_result
-        self._validity_reader_threads.intersection_update(calls)
+        self._validity_reader_thread_ids.intersection_update(calls)
         # Calls that start later come from tasks that outlive the work, so they do not count as part of it.
         if self._futures_at_first_search is None:
             self._futures_at_first_search = {future for call in calls.values() for future in call.futures}
         found = [self._classify_call(call, self._futures_at_first_search) for call in calls.values()]
-        self._last_result = max([*found, LeftoverWork.POSSIBLE if self._validity_reader_threads else LeftoverWork.NONE])
+        self._last_result = max(
+            [*found, LeftoverWork.POSSIBLE if self._validity_reader_thread_ids else LeftoverWork.NONE]
+        )
         return self._last_result
 
     def busy_threads(self) -> dict[int, ThreadCall]:
@@ -107,7 +109,7 @@ class WorkThreadTracker:
         if call.contexts:
             return LeftoverWork.NONE
         may_belong_to_work = any(
-            _cancellation_seen_at.setdefault(future, now()) >= self._entered_at
+            _cancellation_first_seen_at.setdefault(future, now()) >= self._entered_at
             if future.cancelled()
             else self._may_be_awaited_by_work(future)
             for future in call.futures

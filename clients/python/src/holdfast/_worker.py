@@ -25,13 +25,13 @@ class _LocalLockState:
 
     def __init__(self) -> None:
         # Held by the worker that is using the lock, so that a second call raises NestedError.
-        self.worker_mutex = threading.Lock()
+        self.single_worker_guard = threading.Lock()
         self.last_token_by_shard: dict[
             int, int
         ] = {}  # The most recent fencing token of each shard. A leader uses the key 0.
         self.logged_warnings: set[str] = set()
         # Whether the parent process had a worker for this lock when it forked this process.
-        self.has_worker_in_parent = False
+        self.had_worker_in_parent_at_fork = False
         self.worker: Worker | None = None
 
 
@@ -42,8 +42,8 @@ _local_lock_states: dict[str, _LocalLockState] = {}
 
 def _on_fork() -> None:
     for lock_state in _local_lock_states.values():
-        lock_state.has_worker_in_parent |= lock_state.worker_mutex.locked()
-        lock_state.worker_mutex = threading.Lock()
+        lock_state.had_worker_in_parent_at_fork |= lock_state.single_worker_guard.locked()
+        lock_state.single_worker_guard = threading.Lock()
 
 
 after_fork(_on_fork)
@@ -78,7 +78,7 @@ class Worker:
         )
         self.fork_detector = self._stream.fork_detector
 
-    def try_start_term(self, shard: int, term: Term) -> bool:
+    def admit_term(self, shard: int, term: Term) -> bool:
         """Records the term's fencing token, and returns whether work may start under it.
 
         Each token is accepted only once, because the resign request for a used token may still be in flight, and would
@@ -132,7 +132,7 @@ class Worker:
         """
         send = functools.partial(self.poll_once, running, suffix, wait, is_long_running=True)
         response = await self.sidecar.read_lock_state(self.lock, mode, send)
-        if self._lock_state.has_worker_in_parent and not response.body.get("pollAfterMs"):
+        if self._lock_state.had_worker_in_parent_at_fork and not response.body.get("pollAfterMs"):
             raise NestedError(f"the parent of this process runs work for {self.lock}; upgrade the sidecar")
         self.record_poll_interval(response)
         has_term = response.body.get("fencingToken") or response.body.get("shards")
@@ -188,7 +188,7 @@ class Worker:
 def new_worker(sidecar: Sidecar, lock: str) -> Iterator[Worker]:
     """Provides a worker and closes it on exit. Raises ``NestedError`` if this process already has one for the lock."""
     lock_state = _local_lock_states.setdefault(sidecar.url + lock_path(lock), _LocalLockState())
-    mutex = lock_state.worker_mutex  # Keep a reference, because a fork replaces the attribute in the child.
+    mutex = lock_state.single_worker_guard  # Keep a reference, because a fork replaces the attribute in the child.
     if not mutex.acquire(blocking=False):
         raise NestedError(f"this process already runs work for {lock}; do both in the same call")
     worker = lock_state.worker = Worker(sidecar, lock, lock_state)
