@@ -239,6 +239,6 @@ def limiter_for(sidecar: Sidecar) -> CallLimiter:
 
 def overload_error() -> UnavailableError:
     return UnavailableError(
-        f"the call has timed out behind other calls of this process; a pod holds or awaits at most {_MAX_KEYS_PER_POD} keys"
-        " at once"
+        f"the call has timed out behind other calls of this process; a pod holds or awaits at most {_MAX_KEYS_PER_POD}"
+        " keys at once"
     )
