@@ -226,7 +226,7 @@ type keyRequest struct {
 	keepFor             *time.Duration
 	maxWait             time.Duration
 	startedAt           time.Duration // a reading of clock.Now
-	isTryWithKey        bool          // The call is TryWithKey, for which tryAcquire sets Wait and WaitFor.
+	isTryWithKey        bool          // The call is TryWithKey, which does not wait for a live holder.
 	isOnce              bool          // The call is Once, which refuses a lock with several holders.
 	holdsOtherKey       bool          // The call comes from work that holds another key.
 	isNonWaitingRequest bool          // The request is a probe or a final attempt: it does not wait, and is not repeated after a refusal.

@@ -29,7 +29,7 @@ func (c *Client) Lead(ctx context.Context, lock string, work func(context.Contex
 	defer w.close()
 	w.joinBatcher()
 	for {
-		// With this query, an older sidecar responds only when this pod leads, or after 30 seconds. A current one
+		// With until=held, an older sidecar responds only when this pod leads, or after 30 seconds. A current one
 		// responds immediately.
 		r, err := w.pollWithRetry(ctx, "Leader", 30*time.Second+requestTimeout, "?until=held&timeout=30s")
 		if err != nil {

@@ -15,7 +15,8 @@ import (
 	"github.com/holdfast-dev/holdfast/clients/go/internal/clock"
 )
 
-// The limits of the callLimiter. The clients of all languages use the same values.
+// The limits on how many calls for keys this process sends to the sidecar at once. The clients of all languages use the
+// same values.
 const (
 	maxKeysPerPod                    = 1000 // the sidecar's limit on the keys that a pod holds or requests at once
 	priorityOnlyKeysPerPod           = 100  // the part of maxKeysPerPod that is kept for TryWithKey and for callers that hold another key
@@ -59,7 +60,7 @@ func limiterFor(url string) *callLimiter {
 	return c.(*callLimiter)
 }
 
-// A queueKind says which calls a keyQueue holds. Calls of different kinds never wait behind each other.
+// A queueKind says which calls a keyQueue holds. Calls of different kinds never share a queue.
 type queueKind int
 
 const (
@@ -180,8 +181,8 @@ func (c *callLimiter) sendNonWaitingFirstIfBusy(ctx context.Context, k keyReques
 	return send(ctx, k)
 }
 
-// waitInQueuesAndCall takes a permit from the queue of each key, and then runs call. hasOutcome is false if the call's Wait
-// runs out first. For a call without the Wait option, it is false if a call ahead of it was refused meanwhile.
+// waitInQueuesAndCall takes a permit from the queue of each key, and then runs call. hasOutcome is false if the call's
+// Wait runs out first. For a call without the Wait option, it is false if a call ahead of it was refused meanwhile.
 func (c *callLimiter) waitInQueuesAndCall(ctx context.Context, k keyRequest, call func() callOutcome) (o callOutcome, hasOutcome bool) {
 	kind, keys, deadline := kindTimedWait, []string{""}, k.startedAt+min(max(k.maxWait, 0), forever/2)
 	if k.Keys != nil {
@@ -231,7 +232,7 @@ func (c *callLimiter) join(id queueID) *keyQueue {
 	return q
 }
 
-// leave undoes join. The last call deletes the queue, and returns its shared permits to the pool.
+// leave unregisters a call from a queue. The last call deletes the queue, and returns its shared permits to the pool.
 func (c *callLimiter) leave(q *keyQueue) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -259,8 +260,8 @@ func (c *callLimiter) recordKeyGrantTime(q *keyQueue, k keyRequest, o callOutcom
 	return o
 }
 
-// recordRefusalOrFailure stores a refusal or a failure in the queue, for later calls to share. It ignores a cancelled call,
-// because the cause of its context may be the error of an unrelated call.
+// recordRefusalOrFailure stores a refusal or a failure in the queue, for later calls to share. It ignores a cancelled
+// call, because the cause of its context may be the error of an unrelated call.
 func (c *callLimiter) recordRefusalOrFailure(ctx context.Context, q *keyQueue, o callOutcome) callOutcome {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -295,8 +296,8 @@ func (q *keyQueue) acquirePermit(ctx context.Context, deadline time.Duration) bo
 
 func (q *keyQueue) releasePermit() { <-q.unavailablePermits }
 
-// sendBeforeDeadline sends to the channel, and reports whether that succeeded before the deadline and before ctx was cancelled.
-// Go serves blocked senders in FIFO order.
+// sendBeforeDeadline sends to the channel, and reports whether that succeeded before the deadline and before ctx was
+// cancelled. Go serves blocked senders in FIFO order.
 func sendBeforeDeadline(ctx context.Context, channel chan<- struct{}, deadline time.Duration) bool {
 	select {
 	case channel <- struct{}{}:
@@ -406,7 +407,8 @@ func (c *callLimiter) retryDelay() time.Duration {
 	return delay/2 + rand.N(delay)
 }
 
-// overloadOrCancellationError returns the error of a call that has timed out inside the limiter, or the cause of its cancellation.
+// overloadOrCancellationError returns the error of a call that has timed out inside the limiter, or the cause of its
+// cancellation.
 func overloadOrCancellationError(ctx context.Context) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)

@@ -15,8 +15,8 @@ import (
 	"github.com/holdfast-dev/holdfast/clients/go/internal/clock"
 )
 
-// A processWideLockState is the process-wide state for one lock of mode Leader or Shards. All Clients of the process share
-// it, because an older sidecar cannot distinguish two workers in the same pod.
+// A processWideLockState is the process-wide state for one lock of mode Leader or Shards. All Clients of the process
+// share it, because an older sidecar cannot distinguish two workers in the same pod.
 type processWideLockState struct {
 	// singleWorkerGuard is held by the worker that is using the lock, so that a second call fails with ErrNested.
 	singleWorkerGuard       sync.Mutex

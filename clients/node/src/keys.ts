@@ -278,7 +278,7 @@ export class KeyCall {
     } catch (error) {
       if (this.#lastResponse.status !== 400) throw error;
     }
-    // The sidecar is too old for "overdue". That is not cached, because it may be upgraded at any time.
+    // The sidecar is too old for "overdue". Do not remember that, because it may be upgraded at any time.
     for (const begun = now(); ; await new Sleeper().sleep(Math.random() * RETRY_DELAY_MS, options.signal)) {
       try {
         return await this.#acquireWithRetries(options, { wait: "0ms" });
@@ -302,7 +302,7 @@ export class KeyCall {
   /**
    * Sends acquire requests until the keys are granted, the wait is over, or the retry deadline passes.
    *
-   * @param waitFields from `#tryAcquire`; they replace the call's wait in the body of the request
+   * @param waitFields the `wait` or `waitFor` field to send instead of the call's own wait; set only for `ifAvailable`
    */
   async #acquireWithRetries({ waitMs = 0, signal }: KeyOptions, waitFields?: object): Promise<Acquisition> {
     let expiredGrants = 0;

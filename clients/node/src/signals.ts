@@ -6,7 +6,7 @@ export function newAbortController(): AbortController {
   try {
     setMaxListeners(Infinity, controller.signal);
   } catch {
-    // setMaxListeners rejects jsdom's AbortSignal, which never emits that warning anyway.
+    // setMaxListeners rejects jsdom's AbortSignal, which never emits a MaxListenersExceededWarning anyway.
   }
   return controller;
 }

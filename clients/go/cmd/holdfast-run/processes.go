@@ -85,8 +85,8 @@ func (p *program) stopOrphans() {
 	}
 }
 
-// signalProcess sends a signal to one process, or to its children if it is su or runuser. A process that does not
-// handle a custom stop signal gets SIGTERM instead.
+// signalProcess sends a signal to one process, or to its children if it is su or runuser and has any. A process that
+// does not handle a custom stop signal gets SIGTERM instead.
 func (p *program) signalProcess(pid int, signal syscall.Signal) {
 	p.stopSignalSentByPID[pid] = p.stopSignalSentByPID[pid] || signal == p.stopSignal
 	if isSuOrRunuser(pid) {

@@ -21,7 +21,7 @@ import (
 type supervisorState struct {
 	Token      int64         // the fencing token of the most recent term
 	StartedAt  time.Duration // clock.Now when the program started; 0 while it is not running
-	IsStarting bool          // the startup period has not passed yet, or IsLate is set
+	IsStarting bool          // the latest run has not yet counted as a successful start
 	IsLate     bool          // the startup period has passed, but the appHealth check has not succeeded yet
 	HasFailed  bool          // set by a failed start, and cleared by a successful one
 	WasKilled  bool          // the last run was ended by SIGKILL
@@ -51,7 +51,7 @@ func (o options) statePath() string {
 // belongs to another user, because only the owner could replace that file.
 const worldWritableFileSuffix = ".shared"
 
-// readState reads the primary or the shared state file, whichever was written last.
+// readState reads the primary or the world-writable state file, whichever was written last.
 func readState(o options) (*supervisorState, error) {
 	s, savedAt, err := readStateFile(o.statePath())
 	if shared, sharedAt, sharedErr := readStateFile(o.statePath() + worldWritableFileSuffix); sharedErr == nil && !sharedAt.Before(savedAt) {

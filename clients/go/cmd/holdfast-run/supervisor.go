@@ -21,7 +21,8 @@ import (
 )
 
 const (
-	// startupPeriod is how long the program must run for its start to count as successful.
+	// startupPeriod is how long the program must run before its start counts as successful. If the lock has an
+	// appHealth check, that must have passed too.
 	startupPeriod = 10 * time.Second
 	// validityWaitTimeout is how long to wait for renewals to raise the validity to minValidityToStart.
 	validityWaitTimeout = 5 * time.Second
@@ -110,8 +111,8 @@ func supervise(o options, programPath string, abort func(int, error)) (int, erro
 	return exitCodeSignalBase + int((<-s.receivedTerminations).(syscall.Signal)), nil
 }
 
-// reapZombiesInStandby reaps zombie processes while the program is not running. As PID 1, the supervisor inherits the orphans
-// of kubectl exec and of exec probes.
+// reapZombiesInStandby reaps zombie processes while the program is not running. As PID 1, the supervisor inherits the
+// orphans of kubectl exec and of exec probes.
 func (s *supervisor) reapZombiesInStandby() {
 	ended := make(chan os.Signal, 1)
 	signal.Notify(ended, syscall.SIGCHLD)
@@ -192,7 +193,7 @@ func (s *supervisor) saveStateOrAbort() {
 }
 
 // runProgram runs the program under the lease, and records the outcome in the state file. It returns nil if the lease
-// never had enough validity to start.
+// did not reach enough validity to start before a timeout, a cancellation or a termination signal.
 func (s *supervisor) runProgram(ctx context.Context, lease holdfast.Lease) *runResult {
 	s.programMutex.Lock()
 	defer s.programMutex.Unlock()

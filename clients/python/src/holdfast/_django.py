@@ -1,7 +1,7 @@
 """Warns if a key is released before the enclosing Django transaction commits.
 
 This uses only documented Django functions, and only if the application has imported them. It sends no query and opens
-no connection. Django transactions belong to a thread and never to an event loop, so only ``Client`` calls it.
+no connection. Django transactions belong to a thread and never to an event loop, so only ``Client`` checks.
 """
 
 import contextlib

@@ -20,7 +20,7 @@ _ANYIO_JOB_VARIABLES = frozenset({"context", "func", "future"})
 
 
 def busy_threads(may_belong_to_work: Callable[[Future], bool]) -> dict[int, ThreadCall]:
-    """Like ``_stacks.busy_threads``, but based on a heap search.
+    """Returns the calls that other threads are running, by searching the heap instead of reading their stacks.
 
     The heap does not show which thread runs a pool's call, so those calls get negative keys instead of thread IDs.
     ``may_belong_to_work`` selects the futures for which AnyIO jobs are looked up.

@@ -27,7 +27,7 @@ async def await_leadership(worker: Worker) -> Term:
     # Use a new event, because the previous term's polling job may still be running and clear the old one.
     worker.state_changed = sidecar.runtime.new_event()
     while True:
-        # With this query, an older sidecar responds only when this pod leads, or after 30 seconds. A current one
+        # With until=held, an older sidecar responds only when this pod leads, or after 30 seconds. A current one
         # responds immediately.
         response = await worker.poll_with_retry("Leader", "?until=held&timeout=30s", wait=30)
         if token := response.body.get("fencingToken"):

@@ -58,7 +58,7 @@ class Wakeup:
         self._lock.acquire()
 
     def set(self) -> None:
-        with contextlib.suppress(RuntimeError):  # It is set already.
+        with contextlib.suppress(RuntimeError):  # Releasing an unlocked lock means that the event is set already.
             self._lock.release()
 
     def wait(self, seconds: float) -> None:
@@ -231,7 +231,7 @@ class AsyncioRuntime:
         return self.start_restarting_on_cancel(job).cancel
 
     def start_after(self, seconds: float, job: Job) -> Callable[[], object]:
-        """Like ``start_shielded``, but starts the job after a delay."""
+        """Starts a job after a delay, shielded from outside cancellation, and returns the function that cancels it."""
         cancels: list[Callable[[], object]] = []
         cancels.append(
             asyncio.get_running_loop().call_later(seconds, lambda: cancels.append(self.start_shielded(job))).cancel

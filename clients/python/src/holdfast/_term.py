@@ -221,7 +221,7 @@ class Term:
                 self._on_timeout_scope_expired()
 
     def _on_timeout_scope_expired(self) -> None:
-        """Marks the lease as expired after the block's timeout has fired, unless the work was already told to stop."""
+        """Records the lease as lost after the block's timeout has fired, unless the work was already told to stop."""
         if not self.validity.must_stop:
             self.stop(self.validity.expiry_reason())
 
