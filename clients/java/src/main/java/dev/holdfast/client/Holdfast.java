@@ -364,8 +364,8 @@ public final class Holdfast implements AutoCloseable {
         // or its creator sees the flag.
         isClosed = true;
         openLeases.forEach(Lease::notifyClientClosed);
-        leadersByLock.values().forEach(Leader::wakeWorker);
-        shardedLocksByName.values().forEach(ShardedLock::wakeWorker);
+        leadersByLock.values().forEach(Leader::wakeWorkerToPollNow);
+        shardedLocksByName.values().forEach(ShardedLock::wakeWorkerToPollNow);
         timer.setKeepAliveTime(1, TimeUnit.SECONDS);
         timer.allowCoreThreadTimeOut(true); // The timer's thread exits after the last lease is closed.
         sidecar.close();

@@ -248,7 +248,7 @@ final class HttpSidecar implements Sidecar {
         if (body.text("mode").equals("Shards")) {
             throw new HoldfastException(lock + " has mode Shards and no leader; call shards(\"" + lock + "\")", null);
         }
-        updateWorkerTimingsFromPoll(lock, body);
+        updateWorkerTimingsAndWarnOfOldSidecar(lock, body);
         return body.number("fencingToken") > 0 ? parseHeld(body) : new NotHeld("this pod no longer leads", false);
     }
 
@@ -352,7 +352,7 @@ final class HttpSidecar implements Sidecar {
                 (status, body) -> {
                     String mode = body.text("mode");
                     if (status == 200 && mode.equals("Shards")) {
-                        updateWorkerTimingsFromPoll(lock, body);
+                        updateWorkerTimingsAndWarnOfOldSidecar(lock, body);
                         return parseShardAssignment(body);
                     }
                     // The lock is not of mode Shards. A lock without shards rejects the query parameter "more" with
@@ -413,7 +413,7 @@ final class HttpSidecar implements Sidecar {
         return request;
     }
 
-    private void updateWorkerTimingsFromPoll(String lock, Value response) {
+    private void updateWorkerTimingsAndWarnOfOldSidecar(String lock, Value response) {
         if (worker != null) {
             worker.setPollInterval(Duration.ofMillis(response.number("pollAfterMs")));
             worker.setLeaseDurationAndHandOverTimeout(

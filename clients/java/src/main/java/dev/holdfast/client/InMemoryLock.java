@@ -71,18 +71,18 @@ final class InMemoryLock {
                 currentGrant = offer;
                 lastFencingToken++;
                 expiresAtNanos = System.nanoTime() + LEASE_DURATION.toNanos();
-                releaseWhenExpired(offer);
+                releaseIfExpiredOrScheduleCheck(offer);
             }
         }
     }
 
-    private synchronized void releaseWhenExpired(Held grant) {
+    private synchronized void releaseIfExpiredOrScheduleCheck(Held grant) {
         if (currentGrantMatching(grant) == null) {
             return;
         }
         long left = expiresAtNanos - System.nanoTime();
         if (left > 0) {
-            schedule(left, () -> releaseWhenExpired(grant));
+            schedule(left, () -> releaseIfExpiredOrScheduleCheck(grant));
         } else {
             release(grant, Duration.ZERO);
         }

@@ -23,7 +23,7 @@ final class InMemoryShards {
     private final Map<Sidecar, Runnable> assignmentListenersByPod = new LinkedHashMap<>();
 
     /** The pods that accept no further shards. */
-    private final Set<Sidecar> podsAtCapacity = new HashSet<>();
+    private final Set<Sidecar> podsAcceptingNoMoreShards = new HashSet<>();
 
     /**
      * The last fencing token that was issued. It starts above the tokens of earlier tests, which a database may have
@@ -46,7 +46,7 @@ final class InMemoryShards {
     }
 
     synchronized ShardAssignment poll(Sidecar pod, boolean acceptsMoreShards) {
-        if (acceptsMoreShards ? podsAtCapacity.remove(pod) : podsAtCapacity.add(pod)) {
+        if (acceptsMoreShards ? podsAcceptingNoMoreShards.remove(pod) : podsAcceptingNoMoreShards.add(pod)) {
             rebalance();
         }
         return assignmentOf(pod);
@@ -84,7 +84,7 @@ final class InMemoryShards {
         Comparator<Sidecar> byLoad =
                 Comparator.comparingInt(pod -> shardsNotBeingHandedOverBy(pod).size());
         List<Sidecar> acceptingPods = assignmentListenersByPod.keySet().stream()
-                .filter(pod -> !podsAtCapacity.contains(pod))
+                .filter(pod -> !podsAcceptingNoMoreShards.contains(pod))
                 .toList();
         if (!acceptingPods.isEmpty()) {
             for (int shard = 0; shard < shardCount; shard++) {

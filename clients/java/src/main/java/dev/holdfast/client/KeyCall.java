@@ -40,7 +40,7 @@ final class KeyCall {
      * Limits the retries after unusable grants, which had already expired or were being handed over when they arrived.
      * Once its wait is over, a call fails after this many.
      */
-    private static final int MAX_UNUSABLE_GRANTS_PER_CALL = 3;
+    private static final int MAX_UNUSABLE_GRANTS_AFTER_WAIT_ENDS = 3;
 
     /**
      * A synthetic response for a call whose own timeout has passed. It does not prove that the key is held, so other
@@ -200,7 +200,7 @@ final class KeyCall {
      * @param isRefusalFinal whether a refusal ends the call even before its wait is over
      */
     private Result acquireWithRetries(RequestSender requestSender, boolean isRefusalFinal) throws InterruptedException {
-        int expiredGrants = 0;
+        int unusableGrants = 0;
         while (true) {
             TimestampedResponse reply = requestSender.request();
             Result result = toResult(reply);
@@ -210,7 +210,7 @@ final class KeyCall {
             }
             // The key was granted, but its lease was unusable. Throw instead of returning empty, because the caller
             // would take that to mean that another process is doing the work.
-            if (isWaitOver && ++expiredGrants == MAX_UNUSABLE_GRANTS_PER_CALL) {
+            if (isWaitOver && ++unusableGrants == MAX_UNUSABLE_GRANTS_AFTER_WAIT_ENDS) {
                 throw new HoldfastException(
                         "each lease of " + leaseName + " was over when the sidecar's answer came; raise"
                                 + " leaseDuration, or give the pod more CPU",

@@ -90,7 +90,7 @@ public final class Leader {
     }
 
     /** Wakes the worker so that it polls at once. That lets a standby notice that the client is closed. */
-    void wakeWorker() {
+    void wakeWorkerToPollNow() {
         latestWorker.wake();
     }
 

@@ -84,9 +84,9 @@ public final class Lease implements AutoCloseable {
      * Who has interrupted the work's thread. Guarded by {@link #clientOpenLeases}, because the leases of nested work share one
      * thread's interrupt flag.
      */
-    private InterruptSource interruptSource = InterruptSource.NOBODY;
+    private InterruptSource workThreadInterruptSource = InterruptSource.NOBODY;
 
-    private volatile boolean wasStoppedGracefully;
+    private volatile boolean wasGracefulStopRequested;
     private volatile boolean wasLostByFailure;
     private volatile boolean isClientClosed;
     private volatile Runnable clientCloseAction = () -> stopGracefully("this client was closed");
@@ -105,7 +105,7 @@ public final class Lease implements AutoCloseable {
     private volatile long validUntilNanos;
 
     /** The {@link System#nanoTime} at which the sidecar's last response arrived. */
-    private volatile long lastResponseAtNanos = System.nanoTime();
+    private volatile long lastSidecarResponseAtNanos = System.nanoTime();
 
     /**
      * The longest validity that the sidecar has granted so far, from which renewal intervals and margins are derived.
@@ -162,10 +162,10 @@ public final class Lease implements AutoCloseable {
      * Returns whether acquiring the key with this fence name would deadlock, because the calling thread already runs
      * work for it under this lease. Always false if the lock allows several holders.
      */
-    boolean wouldDeadlockCurrentThread(String key) {
+    boolean wouldDeadlockCurrentThread(String fenceName) {
         return workThread == Thread.currentThread()
                 && !initialGrant.allowsSeveralHolders()
-                && (name.equals(key) || singleKeyLeases.stream().anyMatch(member -> member.name.equals(key)));
+                && (name.equals(fenceName) || singleKeyLeases.stream().anyMatch(member -> member.name.equals(fenceName)));
     }
 
     boolean isKeyHeldByCurrentThread() {
@@ -238,7 +238,7 @@ public final class Lease implements AutoCloseable {
      */
     public boolean isHandingOver() {
         return !isClosed.get()
-                && wasStoppedGracefully
+                && wasGracefulStopRequested
                 && !wasLostByFailure
                 && !timeUntilWorkMustStop().isNegative();
     }
@@ -280,8 +280,8 @@ public final class Lease implements AutoCloseable {
         return timeUntil(validUntilNanos);
     }
 
-    private Duration timeUntil(long end) {
-        return isClosed.get() ? Duration.ZERO : Duration.ofNanos(Math.max(0, end - System.nanoTime()));
+    private Duration timeUntil(long deadlineNanos) {
+        return isClosed.get() ? Duration.ZERO : Duration.ofNanos(Math.max(0, deadlineNanos - System.nanoTime()));
     }
 
     /**
@@ -433,12 +433,12 @@ public final class Lease implements AutoCloseable {
         synchronized (clientOpenLeases) {
             Thread thread = workThread;
             if (thread != null) {
-                if (interruptSource == InterruptSource.NOBODY) {
+                if (workThreadInterruptSource == InterruptSource.NOBODY) {
                     boolean isFromApplication = thread.isInterrupted()
                             && clientOpenLeases.stream()
                                     .noneMatch(other -> other.workThread == thread
-                                            && other.interruptSource == InterruptSource.CLIENT);
-                    interruptSource = isFromApplication ? InterruptSource.APPLICATION : InterruptSource.CLIENT;
+                                            && other.workThreadInterruptSource == InterruptSource.CLIENT);
+                    workThreadInterruptSource = isFromApplication ? InterruptSource.APPLICATION : InterruptSource.CLIENT;
                 }
                 thread.interrupt();
             }
@@ -453,8 +453,8 @@ public final class Lease implements AutoCloseable {
         Thread current = Thread.currentThread();
         synchronized (clientOpenLeases) {
             workThread = null;
-            InterruptSource cause = interruptSource;
-            interruptSource = InterruptSource.NOBODY;
+            InterruptSource cause = workThreadInterruptSource;
+            workThreadInterruptSource = InterruptSource.NOBODY;
             if (cause == InterruptSource.CLIENT) {
                 Thread.interrupted();
                 // Interrupt the thread again if it also runs enclosing work under another lease that was lost too.
@@ -497,7 +497,7 @@ public final class Lease implements AutoCloseable {
         if (timeUntilWorkMustStop().isNegative()) {
             markLost(describeExpiry()); // Check the local deadline first, so that a stall is reported as the cause.
         }
-        lastResponseAtNanos = System.nanoTime();
+        lastSidecarResponseAtNanos = System.nanoTime();
         if (response instanceof Held held && held.fencingToken() == fencingToken()) {
             extendDeadline(sentAtNanos, held.validFor());
             if (held.isHandingOver()) {
@@ -536,13 +536,13 @@ public final class Lease implements AutoCloseable {
     /** Tells the work to stop for a reason that is no failure, such as a hand-over or the closing of the client. */
     void stopGracefully(String reason) {
         if (!stopReasonFuture.isDone()) {
-            wasStoppedGracefully = true;
+            wasGracefulStopRequested = true;
         }
         signalWorkToStop(reason);
     }
 
-    boolean wasStoppedGracefully() {
-        return wasStoppedGracefully;
+    boolean wasGracefulStopRequested() {
+        return wasGracefulStopRequested;
     }
 
     private void renewAndReschedule(Supplier<CompletableFuture<Response>> request) {
@@ -589,7 +589,7 @@ public final class Lease implements AutoCloseable {
         }
         // A healthy sidecar responds once per renewal interval. The threshold is longer, half of the validity, because
         // a renewal may still be in flight.
-        boolean isSidecarResponsive = System.nanoTime() - lastResponseAtNanos < longestGrantedValidity.toNanos() / 2;
+        boolean isSidecarResponsive = System.nanoTime() - lastSidecarResponseAtNanos < longestGrantedValidity.toNanos() / 2;
         return isSidecarResponsive
                 ? "the sidecar was slow, too few Redis nodes answered in time, or the lock's maxHold is over"
                 : "the sidecar did not answer in time";

@@ -28,12 +28,12 @@ final class LongRoundWarnings {
     /**
      * Returns the text to log now, if any.
      *
-     * @param ages how long each running round has lasted, by shard number
+     * @param roundDurationsByShard how long each running round has lasted, by shard number
      * @param now a reading of {@link System#nanoTime}
      */
-    Optional<String> warningIfDue(Map<Integer, Duration> ages, Duration timeout, long now) {
-        Map<Integer, Duration> overdue = new TreeMap<>(ages);
-        overdue.values().removeIf(age -> age.compareTo(timeout) <= 0);
+    Optional<String> warningIfDue(Map<Integer, Duration> roundDurationsByShard, Duration handOverTimeout, long now) {
+        Map<Integer, Duration> overdue = new TreeMap<>(roundDurationsByShard);
+        overdue.values().removeIf(age -> age.compareTo(handOverTimeout) <= 0);
         if (overdue.isEmpty() || (warningIntervalNanos > 0 && now - nextWarningAtNanos < 0)) {
             return Optional.empty();
         }
@@ -41,12 +41,12 @@ final class LongRoundWarnings {
             warningIntervalNanos = 0; // No round was overdue for a while, so reset the backoff.
         }
         warningIntervalNanos =
-                Math.min(Math.max(2 * warningIntervalNanos, timeout.toNanos()), MAX_WARNING_INTERVAL_NANOS);
+                Math.min(Math.max(2 * warningIntervalNanos, handOverTimeout.toNanos()), MAX_WARNING_INTERVAL_NANOS);
         nextWarningAtNanos = now + warningIntervalNanos;
-        return Optional.of(formatOverdueRoundsWarning(overdue, timeout));
+        return Optional.of(formatOverdueRoundsWarning(overdue, handOverTimeout));
     }
 
-    private String formatOverdueRoundsWarning(Map<Integer, Duration> overdue, Duration timeout) {
+    private String formatOverdueRoundsWarning(Map<Integer, Duration> overdue, Duration handOverTimeout) {
         Map.Entry<Integer, Duration> oldest = Collections.max(overdue.entrySet(), Map.Entry.comparingByValue());
         String others = overdue.entrySet().stream()
                 .filter(round -> !round.equals(oldest))
@@ -54,7 +54,7 @@ final class LongRoundWarnings {
                 .collect(Collectors.joining(", "));
         return "shard " + oldest.getKey() + " of " + lock + ": a round has run for "
                 + oldest.getValue().toSeconds()
-                + " s, longer than spec.shardHandOverTimeout (" + timeout.toSeconds() + " s)."
+                + " s, longer than spec.shardHandOverTimeout (" + handOverTimeout.toSeconds() + " s)."
                 + " While a round hangs, nobody else works on its shard."
                 + " If the shard must move and the round does not stop in time, two workers run at once."
                 + " Raise that field above the longest round, or give the round a timeout."

@@ -132,9 +132,9 @@ final class PodKeyLimiter {
         }
     }
 
-    private void admitWaiters(Set<KeyReservation> waiting, int limit) {
+    private void admitWaiters(Set<KeyReservation> waiting, int maxHeldOrRequestedKeys) {
         while (!waiting.isEmpty()
-                && heldOrRequestedKeyCount + waiting.iterator().next().keyCount <= limit) {
+                && heldOrRequestedKeyCount + waiting.iterator().next().keyCount <= maxHeldOrRequestedKeys) {
             KeyReservation first = waiting.iterator().next();
             waiting.remove(first);
             admit(first);

@@ -73,7 +73,7 @@ final class QueuedCall {
      * The minimum time that a non-waiting request (a probe or a final attempt) waits for a permit of its queue, even if
      * the call's timeout has already passed.
      */
-    private static final Duration MIN_WAIT_FOR_PERMIT = Duration.ofSeconds(1);
+    private static final Duration MIN_PERMIT_WAIT_FOR_PROBE_OR_FINAL_ATTEMPT = Duration.ofSeconds(1);
 
     /**
      * The outcome of a call.
@@ -183,7 +183,7 @@ final class QueuedCall {
     }
 
     private void acquirePermitOrThrow(KeyQueue queue) throws InterruptedException {
-        if (!queue.acquirePermit(Math.max(remainingNanos(retryTimeout), MIN_WAIT_FOR_PERMIT.toNanos()))) {
+        if (!queue.acquirePermit(Math.max(remainingNanos(retryTimeout), MIN_PERMIT_WAIT_FOR_PROBE_OR_FINAL_ATTEMPT.toNanos()))) {
             throw PodKeyLimiter.overloadError();
         }
     }
@@ -297,7 +297,7 @@ final class QueuedCall {
         }
     }
 
-    private long remainingNanos(Duration time) {
-        return TimeUnit.NANOSECONDS.convert(time) - (clock.nanoTime() - startedAtNanos);
+    private long remainingNanos(Duration timeoutFromCallStart) {
+        return TimeUnit.NANOSECONDS.convert(timeoutFromCallStart) - (clock.nanoTime() - startedAtNanos);
     }
 }

@@ -24,7 +24,7 @@ final class ShardThread {
     private final ShardBackoff backoff;
     private final CompletableFuture<Boolean> endedFuture = new CompletableFuture<>();
     private volatile OptionalLong roundStartNanos = OptionalLong.empty();
-    private boolean hasEndCallback;
+    private boolean isEndCallbackRegistered;
 
     ShardThread(String lock, Lease lease, Shard shard, ShardBackoff backoff) {
         this.lock = lock;
@@ -127,8 +127,8 @@ final class ShardThread {
      * behind stuck work.
      */
     void runWhenEnded(Runnable task) {
-        if (!hasEndCallback) {
-            hasEndCallback = true;
+        if (!isEndCallbackRegistered) {
+            isEndCallbackRegistered = true;
             endedFuture.thenRun(task);
         }
     }

@@ -164,7 +164,7 @@ final class ShardThreadManager {
     /**
      * Tells the work of every running shard to stop, which interrupts its thread. Does not wait for the work to end.
      */
-    void stopAllWork() {
+    void requestStopOfAllWork() {
         runningThreads().forEach(worker -> worker.lease().stopGracefully("this client stops its work on " + lock));
     }
 

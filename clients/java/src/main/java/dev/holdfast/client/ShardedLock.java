@@ -95,12 +95,12 @@ public final class ShardedLock {
     public void takeMore(boolean more) {
         if (acceptsMoreShards != more) {
             acceptsMoreShards = more;
-            wakeWorker();
+            wakeWorkerToPollNow();
         }
     }
 
     /** Makes {@link #run} poll the sidecar now. */
-    void wakeWorker() {
+    void wakeWorkerToPollNow() {
         WorkerState worker = currentWorker;
         if (worker != null) {
             worker.wake();
@@ -150,7 +150,7 @@ public final class ShardedLock {
                 }
             } finally {
                 isShuttingDown = true;
-                shardThreads.stopAllWork();
+                shardThreads.requestStopOfAllWork();
                 sendLeaveRequestOnce()
                         .ifPresent(reply -> shardThreads.resignShardsWithoutRunningWork(
                                 (ShardAssignment) reply.response(), reply.sentAtNanos()));

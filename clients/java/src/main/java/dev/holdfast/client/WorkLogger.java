@@ -33,7 +33,7 @@ record WorkLogger(Logger log, String name) {
      */
     void logWhyWorkStopped(LeaseLostException lost) {
         log.log(
-                lost.lease.wasStoppedGracefully() ? Level.INFO : Level.WARNING,
+                lost.lease.wasGracefulStopRequested() ? Level.INFO : Level.WARNING,
                 () -> name + " stops: " + lost.getMessage());
         Throwable thrown = lost.getCause();
         if (thrown != null && !isCausedByInterrupt(thrown)) {

@@ -68,14 +68,14 @@ final class WorkerState {
     }
 
     /** Stores the poll interval from a response, which is zero if the response has none. */
-    void setPollInterval(Duration next) {
-        pollInterval = next;
+    void setPollInterval(Duration interval) {
+        pollInterval = interval;
     }
 
     /** Stores the lock's settings from a response. Zero stands for a missing setting, and selects its default. */
-    void setLeaseDurationAndHandOverTimeout(Duration lease, Duration handOver) {
-        leaseDuration = lease.isZero() ? DEFAULT_LEASE_DURATION : lease;
-        handOverTimeout = handOver.isZero() ? DEFAULT_HAND_OVER_TIMEOUT : handOver;
+    void setLeaseDurationAndHandOverTimeout(Duration reportedLeaseDuration, Duration reportedHandOverTimeout) {
+        leaseDuration = reportedLeaseDuration.isZero() ? DEFAULT_LEASE_DURATION : reportedLeaseDuration;
+        handOverTimeout = reportedHandOverTimeout.isZero() ? DEFAULT_HAND_OVER_TIMEOUT : reportedHandOverTimeout;
     }
 
     Duration leaseDuration() {
