@@ -75,8 +75,8 @@ abstract sealed class FenceSession permits PostgresSession, MySqlSession, H2Sess
                 + ", because it knows only PostgreSQL, MySQL, MariaDB, and H2 from version 2");
     }
 
-    static SQLException unsupportedDatabaseError(String what) {
-        return new SQLFeatureNotSupportedException("FencedDataSource cannot keep a stalled holder out of " + what
+    static SQLException unsupportedDatabaseError(String databaseAndReason) {
+        return new SQLFeatureNotSupportedException("FencedDataSource cannot keep a stalled holder out of " + databaseAndReason
                 + "; run the UPDATE of examples/fencing/portable.sql in each transaction instead");
     }
 
@@ -131,13 +131,13 @@ abstract sealed class FenceSession permits PostgresSession, MySqlSession, H2Sess
      * Handles a lock timeout of {@link #storeTokenIfNewer}: terminates the previous holder's transactions if the database allows
      * it. Returns if the caller should retry, and throws if more waiting is pointless.
      *
-     * @param previous the previous holder's fence
+     * @param previousHolderFence the previous holder's fence
      * @param timeoutCount the number of lock timeouts so far
      */
-    void handleRowLockedByPreviousHolder(Fence previous, int timeoutCount, SQLException timeout) throws SQLException {
+    void handleRowLockedByPreviousHolder(Fence previousHolderFence, int timeoutCount, SQLException timeout) throws SQLException {
         if (timeoutCount >= MAX_ROW_LOCK_TIMEOUTS_WHEN_STORING_TOKEN) {
             throw new SQLTransientException(
-                    "the last holder of " + previous.lockName()
+                    "the last holder of " + previousHolderFence.lockName()
                             + " has a transaction open; try again when it has ended,"
                             + " and let the database end idle sessions",
                     sqlState(timeout),
@@ -218,8 +218,8 @@ abstract sealed class FenceSession permits PostgresSession, MySqlSession, H2Sess
     }
 
     /** Reads the stored token with a row-locking SQL clause, and throws unless it equals the fence's token. */
-    final void verifyTokenWithLockClause(String clause, Fence fence) throws SQLException {
-        long stored = readStoredToken(fence, clause);
+    final void verifyTokenWithLockClause(String rowLockClause, Fence fence) throws SQLException {
+        long stored = readStoredToken(fence, rowLockClause);
         if (stored != fence.token()) {
             throw tokenMismatchError(fence, stored);
         }
@@ -248,8 +248,8 @@ abstract sealed class FenceSession permits PostgresSession, MySqlSession, H2Sess
      * Returns the error for a failed token check: a {@link StaleTokenException} if the stored token is newer, or else
      * an error that explains why the token may be missing.
      */
-    static SQLException tokenMismatchError(Fence fence, long stored) {
-        if (stored > fence.token()) {
+    static SQLException tokenMismatchError(Fence fence, long storedToken) {
+        if (storedToken > fence.token()) {
             return new StaleTokenException(fence);
         }
         return new SQLNonTransientException("this connection does not find token " + fence.token() + " of "

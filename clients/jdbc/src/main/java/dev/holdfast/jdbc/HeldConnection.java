@@ -45,7 +45,7 @@ final class HeldConnection {
      * Whether the session state may differ from a new connection's, for example by a transaction that JDBC does not
      * know of.
      */
-    private boolean isSessionAltered;
+    private boolean mayHaveAlteredSessionState;
 
     private boolean isCurrentSchemaSwitched;
 
@@ -58,7 +58,7 @@ final class HeldConnection {
      * Records whether a thread other than the owner uses the connection, which then can no longer be borrowed to store
      * tokens. Called before each JDBC call of the application.
      */
-    void beforeJdbcCall() {
+    void recordIfUsedByOtherThread() {
         if (!isUsedByOtherThread && !Thread.currentThread().equals(ownerThread)) {
             lentForStoringTokensLock.lock();
             try {
@@ -70,15 +70,15 @@ final class HeldConnection {
     }
 
     void recordIfSqlAltersSession(String sql) {
-        if (!isSessionAltered) {
+        if (!mayHaveAlteredSessionState) {
             int end = sql.indexOf(';');
-            isSessionAltered = !SESSION_NEUTRAL_STATEMENT.matcher(sql).lookingAt()
+            mayHaveAlteredSessionState = !SESSION_NEUTRAL_STATEMENT.matcher(sql).lookingAt()
                     || (end >= 0 && !sql.substring(end + 1).isBlank());
         }
     }
 
     void markSessionAltered() {
-        isSessionAltered = true;
+        mayHaveAlteredSessionState = true;
     }
 
     void markCurrentSchemaSwitched() {
@@ -124,7 +124,7 @@ final class HeldConnection {
         lentForStoringTokensLock.lock();
         try {
             boolean canLend = !isUsedByOtherThread
-                    && !isSessionAltered
+                    && !mayHaveAlteredSessionState
                     && (!isCurrentSchemaSwitched || table.nameParts().size() > 1)
                     && !transactionGuard.hasUncommittedWork()
                     && !connection.isReadOnly();

@@ -37,7 +37,7 @@ final class MySqlSession extends FenceSession {
     private static final Pattern SETTING_THAT_MAY_COMMIT_OR_ALTER_PARSING =
             Pattern.compile("(?i)autocommit|sql_mode|(?<![@'\\w])(password|role|statement|resource)\\b");
 
-    private static final String SERVER_VARIABLES_SQL =
+    private static final String VERSION_AND_REPLICATION_VARIABLES_SQL =
             "SHOW VARIABLES WHERE Variable_name IN ('version', 'wsrep_on', 'group_replication_single_primary_mode')";
 
     /** Matches the version strings of MySQL-compatible servers whose locking and commits differ from InnoDB's. */
@@ -73,7 +73,7 @@ final class MySqlSession extends FenceSession {
     private Map<String, String> readServerVariables() throws SQLException {
         Map<String, String> variables = new HashMap<>();
         try (Statement query = connection.createStatement();
-                ResultSet rows = query.executeQuery(SERVER_VARIABLES_SQL)) {
+                ResultSet rows = query.executeQuery(VERSION_AND_REPLICATION_VARIABLES_SQL)) {
             while (rows.next()) {
                 variables.put(rows.getString(1), rows.getString(2));
             }

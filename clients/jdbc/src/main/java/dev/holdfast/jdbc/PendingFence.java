@@ -18,10 +18,10 @@ record PendingFence(Fence fence, BooleanSupplier isLockHeld) {
      * Stores the tokens, and returns their fences with resolved table names. Each token gets its own transaction, so
      * that no row stays locked during the wait for another.
      */
-    static List<Fence> storeAll(List<PendingFence> wanted, Connection connection) throws SQLException {
+    static List<Fence> storeAll(List<PendingFence> pendingFences, Connection connection) throws SQLException {
         TokenWriter tokenWriter = new TokenWriter(connection);
         List<Fence> stored = new ArrayList<>();
-        for (PendingFence each : wanted) {
+        for (PendingFence each : pendingFences) {
             stored.add(tokenWriter.storeToken(each.fence(), each.isLockHeld()));
         }
         return stored;

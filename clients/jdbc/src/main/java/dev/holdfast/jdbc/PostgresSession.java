@@ -55,7 +55,7 @@ final class PostgresSession extends FenceSession {
      * Terminates the sessions that have the given advisory lock. {@code pg_locks} splits its 64-bit key into two
      * columns.
      */
-    private static final String TERMINATE_SESSIONS_SQL = """
+    private static final String TERMINATE_SESSIONS_WITH_ADVISORY_LOCK_SQL = """
             SELECT pg_terminate_backend(pid) FROM pg_locks
             WHERE locktype = 'advisory' AND objsubid = 1 AND ((classid::bigint << 32) | objid::bigint) = ?
                 AND database = (SELECT oid FROM pg_database WHERE datname = current_database())
@@ -148,7 +148,7 @@ final class PostgresSession extends FenceSession {
 
     @Override
     void handleRowLockedByPreviousHolder(Fence previous, int timeoutCount, SQLException timeout) throws SQLException {
-        try (PreparedStatement terminate = connection.prepareStatement(TERMINATE_SESSIONS_SQL)) {
+        try (PreparedStatement terminate = connection.prepareStatement(TERMINATE_SESSIONS_WITH_ADVISORY_LOCK_SQL)) {
             terminate.setLong(1, previous.advisoryLockKey());
             terminate.execute();
         } catch (SQLException e) {

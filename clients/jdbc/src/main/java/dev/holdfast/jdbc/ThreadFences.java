@@ -60,7 +60,7 @@ record ThreadFences(List<Fence> fences, List<PendingFence> tokensToConfirmOnNewC
         for (Fence fence : fences) {
             boolean isConfirmed =
                     tokensToConfirmOnNewConnection.stream().noneMatch(each -> each.isContainedIn(List.of(fence)));
-            if (isConfirmed || (!stored.contains(fence) && TokenWriter.isTokenStored(fence, connection))) {
+            if (isConfirmed || (!stored.contains(fence) && TokenWriter.isSameOrNewerTokenStored(fence, connection))) {
                 kept.add(fence);
             }
         }

@@ -57,7 +57,7 @@ final class TokenWriter {
      * open.
      */
     @SuppressWarnings("try") // The resource only ends the read.
-    static boolean isTokenStored(Fence fence, Connection connection) {
+    static boolean isSameOrNewerTokenStored(Fence fence, Connection connection) {
         try (FenceSession.SqlCleanup end = () -> {
             if (!connection.getAutoCommit()) {
                 connection.rollback();

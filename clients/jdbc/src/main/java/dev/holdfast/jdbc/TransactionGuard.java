@@ -58,7 +58,7 @@ final class TransactionGuard {
     private boolean hasTransactionEndedSinceSetAutoCommit;
 
     /** Whether this transaction needs no further check for a lagging replica. */
-    private boolean isReplicaLagChecked;
+    private boolean isReplicaLagCheckDoneOrUnneeded;
 
     /**
      * Whether this externally managed transaction has passed the check that the database can fence it, which an XA
@@ -203,7 +203,7 @@ final class TransactionGuard {
         }
         resetTransactionState(); // Auto-commit is on, so an externally managed transaction has ended without notice.
         List<Fence> threadFences = currentFences.get();
-        return threadFences.isEmpty() ? call.run() : executeReadOnly(threadFences, statement, isSetupOnly, call);
+        return threadFences.isEmpty() ? call.run() : executeInTemporaryReadOnlyTransaction(threadFences, statement, isSetupOnly, call);
     }
 
     void beforeAddBatch(String sql) throws SQLException {
@@ -255,13 +255,13 @@ final class TransactionGuard {
                 && (isExternalTransactionKnownWritable || !session().isReadOnlyWithoutWrites())) {
             isExternalTransactionKnownWritable = true;
             verifyAndLockTokens(transactionFences);
-        } else if (!isReplicaLagChecked) {
+        } else if (!isReplicaLagCheckDoneOrUnneeded) {
             // Only read-only transactions need a check for replica lag. Any other transaction has its token checked,
             // and that fails on a replica.
             if (!isTransactionManagedByApplication || connection.isReadOnly()) {
                 session().rejectLaggingReplica(transactionFences);
             }
-            isReplicaLagChecked = true;
+            isReplicaLagCheckDoneOrUnneeded = true;
         }
     }
 
@@ -270,7 +270,7 @@ final class TransactionGuard {
      * auto-commit offers no commit at which to check the token.
      */
     @SuppressWarnings("try") // The resource only ends the transaction.
-    private @Nullable Object executeReadOnly(List<Fence> fences, Statement statement, boolean isSetupOnly, SqlCall call)
+    private @Nullable Object executeInTemporaryReadOnlyTransaction(List<Fence> fences, Statement statement, boolean isSetupOnly, SqlCall call)
             throws Throwable {
         if (statement.getResultSetConcurrency() == ResultSet.CONCUR_UPDATABLE) {
             throw writeOutsideTransactionError(null);
@@ -369,7 +369,7 @@ final class TransactionGuard {
         hasTransactionBegun = false;
         hasSavepointOrSchemaSwitch = false;
         hasTransactionEndedSinceSetAutoCommit = true;
-        isReplicaLagChecked = false;
+        isReplicaLagCheckDoneOrUnneeded = false;
         isExternalTransactionValidated = false;
         isExternalTransactionKnownWritable = false;
     }
