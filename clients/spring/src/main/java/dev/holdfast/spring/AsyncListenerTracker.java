@@ -36,15 +36,15 @@ final class AsyncListenerTracker implements BeanPostProcessor {
      * The list that collects asynchronous listener calls while this thread publishes a leadership event, or else null.
      */
     @SuppressWarnings("ThreadLocalUsage") // Each application context tracks its calls separately.
-    private final ThreadLocal<@Nullable List<AsyncListenerCall>> pendingCalls = new ThreadLocal<>();
+    private final ThreadLocal<@Nullable List<AsyncListenerCall>> asyncCallsOfEventBeingPublished = new ThreadLocal<>();
 
     /** Invokes a listener. If it is asynchronous, its call is added to {@code pending}. */
     void invokeAndCollectAsyncCalls(List<AsyncListenerCall> pending, Runnable listener) {
-        pendingCalls.set(pending);
+        asyncCallsOfEventBeingPublished.set(pending);
         try {
             listener.run();
         } finally {
-            pendingCalls.remove();
+            asyncCallsOfEventBeingPublished.remove();
         }
     }
 
@@ -79,7 +79,7 @@ final class AsyncListenerTracker implements BeanPostProcessor {
     }
 
     private @Nullable Object submitTracked(MethodInterceptor async, MethodInvocation invocation) throws Throwable {
-        List<AsyncListenerCall> pending = pendingCalls.get();
+        List<AsyncListenerCall> pending = asyncCallsOfEventBeingPublished.get();
         if (pending == null || !isListener(invocation)) {
             return async.invoke(invocation);
         }

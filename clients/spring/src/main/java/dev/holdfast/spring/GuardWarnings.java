@@ -197,15 +197,15 @@ final class GuardWarnings implements SmartInitializingSingleton {
      * @param supertypePattern a regular expression for the qualified names of the supertypes to search
      */
     private static boolean overridesMethodOf(Class<?> type, Method method, String supertypePattern) {
-        return supertypes(type)
+        return typeAndSupertypes(type)
                 .filter(each -> each != type && each.getName().matches(supertypePattern))
                 .flatMap(each -> Stream.of(each.getDeclaredMethods()))
                 .anyMatch(inherited -> inherited.getName().equals(method.getName()));
     }
 
-    private static Stream<Class<?>> supertypes(Class<?> type) {
+    private static Stream<Class<?>> typeAndSupertypes(Class<?> type) {
         Stream<Class<?>> direct =
                 Stream.concat(Stream.ofNullable(type.getSuperclass()), Stream.of(type.getInterfaces()));
-        return Stream.concat(Stream.of(type), direct.flatMap(GuardWarnings::supertypes));
+        return Stream.concat(Stream.of(type), direct.flatMap(GuardWarnings::typeAndSupertypes));
     }
 }

@@ -116,8 +116,8 @@ final class GuardedMethodRegistry implements BeanPostProcessor, PriorityOrdered,
      * {@code QuartzJobBean} with class-based proxies, because its {@code execute} method is final and so runs on the
      * proxy itself.
      */
-    private boolean areSelfCallsProxied(Class<?> caller) {
-        return caller.getName().equals("org.springframework.scheduling.quartz.QuartzJobBean")
+    private boolean areSelfCallsProxied(Class<?> callingClass) {
+        return callingClass.getName().equals("org.springframework.scheduling.quartz.QuartzJobBean")
                 && beanFactory.getSingleton(AopConfigUtils.AUTO_PROXY_CREATOR_BEAN_NAME) instanceof ProxyConfig proxies
                 && proxies.isProxyTargetClass();
     }

@@ -34,7 +34,7 @@ public final class HoldfastLockRegistry implements ExpirableLockRegistry, Renewa
     /** The number of cached locks at which {@link #obtain} starts to evict unused ones. */
     private static final int EVICTION_SIZE_THRESHOLD = 100_000;
 
-    private static final long EVICTION_IDLE_MILLIS = 60_000;
+    private static final long MIN_IDLE_MILLIS_BEFORE_EVICTION = 60_000;
 
     /**
      * The minimum time between two eviction scans. A scan visits every lock, and evicts nothing if all were used
@@ -52,7 +52,7 @@ public final class HoldfastLockRegistry implements ExpirableLockRegistry, Renewa
     private final Map<String, KeyLock> locksByKey = new ConcurrentHashMap<>();
     private final AtomicBoolean hasWarnedOfTtl = new AtomicBoolean();
     private final AtomicBoolean hasWarnedOfMultipleHolders = new AtomicBoolean();
-    private volatile long lastEvictionNanos = System.nanoTime();
+    private volatile long lastEvictionScanAtNanos = System.nanoTime();
 
     /**
      * Creates a registry whose locks are keys of one DistributedLock.
@@ -75,9 +75,9 @@ public final class HoldfastLockRegistry implements ExpirableLockRegistry, Renewa
     @Override
     public Lock obtain(Object lockKey) {
         if (locksByKey.size() >= EVICTION_SIZE_THRESHOLD
-                && System.nanoTime() - lastEvictionNanos > MIN_EVICTION_INTERVAL.toNanos()) {
-            lastEvictionNanos = System.nanoTime();
-            expireUnusedOlderThan(EVICTION_IDLE_MILLIS);
+                && System.nanoTime() - lastEvictionScanAtNanos > MIN_EVICTION_INTERVAL.toNanos()) {
+            lastEvictionScanAtNanos = System.nanoTime();
+            expireUnusedOlderThan(MIN_IDLE_MILLIS_BEFORE_EVICTION);
         }
         return locksByKey.computeIfAbsent(lockKey.toString(), KeyLock::new).exposedLock;
     }
@@ -90,7 +90,7 @@ public final class HoldfastLockRegistry implements ExpirableLockRegistry, Renewa
     @Override
     public void renewLock(Object lockKey) {
         KeyLock held = locksByKey.get(lockKey.toString());
-        if (held == null || !held.isHeld()) {
+        if (held == null || !held.isHeldByCurrentThread()) {
             throw new IllegalStateException("this thread does not hold " + lockKey);
         }
     }
@@ -148,7 +148,7 @@ public final class HoldfastLockRegistry implements ExpirableLockRegistry, Renewa
             this.key = key.isEmpty() ? EMPTY_KEY_SUBSTITUTE : key;
         }
 
-        boolean isHeld() {
+        boolean isHeldByCurrentThread() {
             return localLock.isHeldByCurrentThread() && lease != null && lease.isHeld();
         }
 
@@ -220,7 +220,7 @@ public final class HoldfastLockRegistry implements ExpirableLockRegistry, Renewa
 
         private boolean acquireLease(long waitNanos) throws InterruptedException {
             if (localLock.getHoldCount() > 1) {
-                if (!isHeld()) {
+                if (!isHeldByCurrentThread()) {
                     throw new ConcurrentModificationException(key + " was lost while this thread held it");
                 }
                 return true;

@@ -31,7 +31,7 @@ final class LeaderTerm {
     private final Consumer<Method> onRunExceedingHandOverTimeout;
     private final CountDownLatch termEndedLatch = new CountDownLatch(1);
     private final Map<Thread, ActiveRun> runsByThread = new HashMap<>();
-    private final Set<Thread> interruptedThreads = new HashSet<>();
+    private final Set<Thread> threadsInterruptedAtTermEnd = new HashSet<>();
     private long lastRunStartNanos = System.nanoTime() - MIN_LEADERSHIP_AFTER_RUN_START.toNanos();
 
     /**
@@ -105,7 +105,7 @@ final class LeaderTerm {
     synchronized void unregisterActiveRun() {
         reportLongRuns();
         runsByThread.remove(Thread.currentThread());
-        if (interruptedThreads.remove(Thread.currentThread())) {
+        if (threadsInterruptedAtTermEnd.remove(Thread.currentThread())) {
             Thread.interrupted(); // Clears an interrupt that the run did not notice.
         }
         notifyAll();
@@ -122,7 +122,7 @@ final class LeaderTerm {
                 || System.nanoTime() - lastRunStartNanos < MIN_LEADERSHIP_AFTER_RUN_START.toNanos()) {
             boolean isLeaseStillValid = lease.isHeld() || lease.isHandingOver();
             if (!isLeaseStillValid || exceedsHandOverTimeout(startNanos)) {
-                runsByThread.keySet().stream().filter(interruptedThreads::add).forEach(Thread::interrupt);
+                runsByThread.keySet().stream().filter(threadsInterruptedAtTermEnd::add).forEach(Thread::interrupt);
             }
             try {
                 wait(ACTIVE_RUNS_CHECK_INTERVAL_MILLIS);

@@ -83,19 +83,19 @@ final class LockConfigurationCheck implements SmartInitializingSingleton {
     }
 
     private List<String> leaderLockNames() {
-        return withLockFromProperty(
+        return withLockFromPropertyIfActive(
                 List.copyOf(elections.lockNames()),
                 StarterProperties.LEADER_LOCK_NAME_PROPERTY,
                 OptionalLibrary.SPRING_INTEGRATION);
     }
 
     private List<String> mutexLockNames() {
-        List<String> locks = withLockFromProperty(
+        List<String> locks = withLockFromPropertyIfActive(
                 guardedMethodRegistry.mutexLockNames(),
                 StarterProperties.MUTEX_LOCK_NAME_PROPERTY,
                 OptionalLibrary.SPRING_INTEGRATION);
-        locks = withLockFromProperty(locks, StarterProperties.SHEDLOCK_LOCK_NAME_PROPERTY, OptionalLibrary.SHEDLOCK);
-        return withLockFromProperty(locks, StarterProperties.SHEDLOCK_MIGRATION_PROPERTY, OptionalLibrary.SHEDLOCK);
+        locks = withLockFromPropertyIfActive(locks, StarterProperties.SHEDLOCK_LOCK_NAME_PROPERTY, OptionalLibrary.SHEDLOCK);
+        return withLockFromPropertyIfActive(locks, StarterProperties.SHEDLOCK_MIGRATION_PROPERTY, OptionalLibrary.SHEDLOCK);
     }
 
     /**
@@ -103,7 +103,7 @@ final class LockConfigurationCheck implements SmartInitializingSingleton {
      * library that uses the property is present. Without the library, the application may be using the property for a
      * purpose of its own.
      */
-    private List<String> withLockFromProperty(List<String> locks, String property, OptionalLibrary library) {
+    private List<String> withLockFromPropertyIfActive(List<String> locks, String property, OptionalLibrary library) {
         List<String> all = new ArrayList<>(locks);
         if (library.isPresent()
                 && StarterProperties.read(environment, StarterProperties.SIDECAR_URL_PROPERTY)

@@ -34,7 +34,7 @@ final class LostUpdateWarnings implements BeanPostProcessor, KeyListener {
     public void acquired(Lease lease) {
         if (OptionalLibrary.JPA.isPresent()
                 && !TransactionChecks.isAfterTransactionCompletion()
-                && OpenJpaSessions.haveStaleEntities()) {
+                && OpenJpaSessions.mayHaveStaleEntities()) {
             warnOnce(
                     lease,
                     "{0} was acquired after this thread had read entities, which JPA does not read again, so an update can"

@@ -51,7 +51,7 @@ final class OpenJpaSessions {
     }
 
     /** Whether this thread has a Hibernate session with loaded entities, and no refresh is pending for them. */
-    static boolean haveStaleEntities() {
+    static boolean mayHaveStaleEntities() {
         return !TransactionSynchronizationManager.hasResource(ENTITY_REFRESH_PENDING_MARKER_KEY)
                 && threadEntityManagers().stream()
                         .anyMatch(each ->

@@ -48,21 +48,21 @@ final class SelfInvocationDetector extends ClassVisitor {
      * @param isExempt selects the supertypes whose self-invocations do go through the proxy
      * @throws IllegalStateException for the first self-invocation found
      */
-    static void rejectSelfInvocations(Class<?> bean, List<GuardedMethod> found, Predicate<Class<?>> isExempt) {
-        if (found.isEmpty()) {
+    static void rejectSelfInvocations(Class<?> beanClass, List<GuardedMethod> guardedMethods, Predicate<Class<?>> isExempt) {
+        if (guardedMethods.isEmpty()) {
             return;
         }
         Map<String, GuardedMethod> guardedMethodsBySignature = new HashMap<>();
         // Include bridge methods, because a generic base class calls the bridge instead of the guarded method.
-        for (Method method : ReflectionUtils.getAllDeclaredMethods(bean)) {
-            found.stream()
+        for (Method method : ReflectionUtils.getAllDeclaredMethods(beanClass)) {
+            guardedMethods.stream()
                     .filter(guardedMethod -> guardedMethod.method().getName().equals(method.getName())
                             && guardedMethod.method().equals(BridgeMethodResolver.findBridgedMethod(method)))
                     .forEach(guardedMethod -> guardedMethodsBySignature.put(
                             method.getName() + Type.getMethodDescriptor(method), guardedMethod));
         }
         for (Class<?> type :
-                typeHierarchy(bean).distinct().filter(isExempt.negate()).toList()) {
+                typeHierarchy(beanClass).distinct().filter(isExempt.negate()).toList()) {
             try (InputStream file = type.getResourceAsStream(ClassUtils.getClassFileName(type))) {
                 if (file != null) { // A native image has no class files.
                     new ClassReader(file)
@@ -108,7 +108,7 @@ final class SelfInvocationDetector extends ClassVisitor {
         private final String callerMethodName;
         private final List<GuardedMethod> guardedMethodsMatchingCaller;
         private final List<GuardedMethod> calledGuardedMethods = new ArrayList<>();
-        private boolean usesOtherInstanceOfClass;
+        private boolean mayUseOtherInstanceOfClass;
 
         CallerMethodVisitor(String name, String descriptor) {
             super(SpringAsmInfo.ASM_VERSION);
@@ -118,7 +118,7 @@ final class SelfInvocationDetector extends ClassVisitor {
         }
 
         private void recordIfDescriptorMentionsScannedClass(String descriptor) {
-            usesOtherInstanceOfClass |= descriptor.contains('L' + scannedClassInternalName + ';');
+            mayUseOtherInstanceOfClass |= descriptor.contains('L' + scannedClassInternalName + ';');
         }
 
         @Override
@@ -160,7 +160,7 @@ final class SelfInvocationDetector extends ClassVisitor {
                 boolean leadsAlready = guardedMethod.keyExpression().isEmpty()
                         && guardedMethodsMatchingCaller.stream()
                                 .anyMatch(outer -> outer.lockName().equals(guardedMethod.lockName()));
-                if (!usesOtherInstanceOfClass && !leadsAlready) {
+                if (!mayUseOtherInstanceOfClass && !leadsAlready) {
                     throw GuardedMethod.cannotGuardError(
                             guardedMethod.method(),
                             callerMethodName

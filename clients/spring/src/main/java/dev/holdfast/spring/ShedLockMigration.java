@@ -35,7 +35,7 @@ final class ShedLockMigration implements BeanPostProcessor, SmartInitializingSin
     @Override
     public Object postProcessAfterInitialization(Object bean, String name) {
         if (bean instanceof LockProvider previousProvider && !usesHoldfast(previousProvider)) {
-            Optional<HoldfastLockProvider> holdfast = holdfastProvider();
+            Optional<HoldfastLockProvider> holdfast = migrationLockProviderIfConfigured();
             if (holdfast.isPresent()) {
                 return new MigratingProviderWrapper(
                         new MigratingLockProvider(holdfast.get(), previousProvider), previousProvider);
@@ -47,7 +47,7 @@ final class ShedLockMigration implements BeanPostProcessor, SmartInitializingSin
     /** Fails the startup if a task would take only one of the locks, although the property promises both. */
     @Override
     public void afterSingletonsInstantiated() {
-        if (holdfastProvider().isEmpty()) {
+        if (migrationLockProviderIfConfigured().isEmpty()) {
             return;
         }
         Optional<String> finalLock = readProperty(StarterProperties.SHEDLOCK_LOCK_NAME_PROPERTY);
@@ -79,7 +79,7 @@ final class ShedLockMigration implements BeanPostProcessor, SmartInitializingSin
      * Returns a provider for the migration lock, or empty if migration is not configured. That can happen because a
      * Spring AOT build always includes this bean.
      */
-    private Optional<HoldfastLockProvider> holdfastProvider() {
+    private Optional<HoldfastLockProvider> migrationLockProviderIfConfigured() {
         return readProperty(StarterProperties.SHEDLOCK_MIGRATION_PROPERTY)
                 .flatMap(lock -> Optional.ofNullable(applicationContext
                                 .getBeanProvider(Holdfast.class)

@@ -47,8 +47,8 @@ final class TermEventPublisher implements ElectionRunner.TermListener {
     private final ApplicationEventPublisher publisher;
     private final ApplicationEvent grantedEvent;
     private final Supplier<ApplicationEvent> revokedEventFactory;
-    private final List<AsyncListenerCall> grantedEventListenerCalls = new CopyOnWriteArrayList<>();
-    private final List<AsyncListenerCall> revokedEventListenerCalls = new CopyOnWriteArrayList<>();
+    private final List<AsyncListenerCall> asyncGrantedListenerCalls = new CopyOnWriteArrayList<>();
+    private final List<AsyncListenerCall> asyncRevokedListenerCalls = new CopyOnWriteArrayList<>();
 
     TermEventPublisher(
             LeaderTerm term,
@@ -70,29 +70,29 @@ final class TermEventPublisher implements ElectionRunner.TermListener {
     /** Publishes the granted event. An exception from a synchronous listener propagates, and ends the term. */
     @Override
     public void onGranted() {
-        publish(publisher, grantedEvent, grantedEventListenerCalls, Runnable::run);
+        publish(publisher, grantedEvent, asyncGrantedListenerCalls, Runnable::run);
     }
 
     @Override
     public void onRevoked() {
         long deadlineNanos = System.nanoTime() + term.handOverTimeout().toNanos();
-        grantedEventListenerCalls.forEach(AsyncListenerCall::cancel);
-        boolean isGrantedListenerRunning = !grantedEventListenerCalls.stream().allMatch(AsyncListenerCall::isDone);
+        asyncGrantedListenerCalls.forEach(AsyncListenerCall::cancel);
+        boolean isGrantedListenerRunning = !asyncGrantedListenerCalls.stream().allMatch(AsyncListenerCall::isDone);
         publishRevokedAndWait(deadlineNanos);
         // A listener of OnGrantedEvent that is still running may start its work after OnRevokedEvent was handled. So
         // wait for that listener, and publish OnRevokedEvent again.
         if (isGrantedListenerRunning) {
-            grantedEventListenerCalls.forEach(call -> call.await(deadlineNanos));
+            asyncGrantedListenerCalls.forEach(call -> call.await(deadlineNanos));
             publishRevokedAndWait(deadlineNanos);
         }
     }
 
     private void publishRevokedAndWait(long deadlineNanos) {
-        publish(publisher, revokedEventFactory.get(), revokedEventListenerCalls, TermEventPublisher::runAndLogFailure);
+        publish(publisher, revokedEventFactory.get(), asyncRevokedListenerCalls, TermEventPublisher::runAndLogFailure);
         for (int i = 0;
-                i < revokedEventListenerCalls.size();
+                i < asyncRevokedListenerCalls.size();
                 i++) { // Indexed, because a running call may append another.
-            AsyncListenerCall call = revokedEventListenerCalls.get(i);
+            AsyncListenerCall call = asyncRevokedListenerCalls.get(i);
             runAndLogFailure(call::runHereUnlessExecutorStartsIt);
             call.await(deadlineNanos);
         }
@@ -111,25 +111,25 @@ final class TermEventPublisher implements ElectionRunner.TermListener {
 
     @Override
     public boolean isRunningOnCurrentThread() {
-        return grantedEventListenerCalls.stream().anyMatch(AsyncListenerCall::isRunningOnCurrentThread)
-                || revokedEventListenerCalls.stream().anyMatch(AsyncListenerCall::isRunningOnCurrentThread);
+        return asyncGrantedListenerCalls.stream().anyMatch(AsyncListenerCall::isRunningOnCurrentThread)
+                || asyncRevokedListenerCalls.stream().anyMatch(AsyncListenerCall::isRunningOnCurrentThread);
     }
 
     /**
      * Delivers an event to the listeners of the publisher and of its parent contexts.
      *
      * @param pending collects the asynchronous listener calls
-     * @param caller runs the synchronous part of each delivery, and decides how an exception is handled
+     * @param deliveryRunner runs the synchronous part of each delivery, and decides how an exception is handled
      */
     private static void publish(
-            ApplicationEventPublisher to,
+            ApplicationEventPublisher targetPublisher,
             ApplicationEvent event,
             List<AsyncListenerCall> pending,
-            Consumer<Runnable> caller) {
-        if (!(to instanceof ApplicationContext context
+            Consumer<Runnable> deliveryRunner) {
+        if (!(targetPublisher instanceof ApplicationContext context
                 && context.getBean(AbstractApplicationContext.APPLICATION_EVENT_MULTICASTER_BEAN_NAME)
                         instanceof AbstractApplicationEventMulticaster multicaster)) {
-            caller.accept(() -> to.publishEvent(event));
+            deliveryRunner.accept(() -> targetPublisher.publishEvent(event));
             return;
         }
         AsyncListenerTracker asyncTracker =
@@ -145,13 +145,13 @@ final class TermEventPublisher implements ElectionRunner.TermListener {
             Runnable call =
                     () -> asyncTracker.invokeAndCollectAsyncCalls(pending, () -> invoker.invoke(listener, event));
             if (executor == null || !listener.supportsAsyncExecution()) {
-                caller.accept(call);
+                deliveryRunner.accept(call);
             } else {
-                caller.accept(() -> submit(executor, new AsyncListenerCall(call), pending));
+                deliveryRunner.accept(() -> submit(executor, new AsyncListenerCall(call), pending));
             }
         }
         if (context.getParent() != null) {
-            publish(context.getParent(), event, pending, caller);
+            publish(context.getParent(), event, pending, deliveryRunner);
         }
     }
 
