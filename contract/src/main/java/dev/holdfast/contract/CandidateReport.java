@@ -38,7 +38,7 @@ public record CandidateReport(Cause cause, String message) {
         private static final Pattern CAUSE_CODE_PATTERN = Pattern.compile("(?:^|[,;] )([a-z-]+)(?::|$)");
 
         private final String conditionReason;
-        private final String messagePrefixCode;
+        private final String causeCodeInMessage;
         private final String legacyMessagePhrase;
 
         /**
@@ -50,7 +50,7 @@ public record CandidateReport(Cause cause, String message) {
          */
         Cause(String reason, String code, String legacyMessagePhrase) {
             this.conditionReason = reason;
-            this.messagePrefixCode = code;
+            this.causeCodeInMessage = code;
             this.legacyMessagePhrase = legacyMessagePhrase;
         }
 
@@ -60,11 +60,11 @@ public record CandidateReport(Cause cause, String message) {
             // Prefer the cause in the message to the condition's reason, because the oldest sidecars (compatibility
             // format 0) write the reason NotHeld for every cause.
             Optional<Cause> byMessage = found.find()
-                    ? findFirst(cause -> cause.messagePrefixCode.equals(found.group(1)))
+                    ? findFirst(cause -> cause.causeCodeInMessage.equals(found.group(1)))
                     : findFirst(
                             cause -> !cause.legacyMessagePhrase.isEmpty() && text.contains(cause.legacyMessagePhrase));
             return byMessage.or(() ->
-                    findFirst(cause -> cause.messagePrefixCode.isEmpty() && cause.conditionReason.equals(reason)));
+                    findFirst(cause -> cause.causeCodeInMessage.isEmpty() && cause.conditionReason.equals(reason)));
         }
 
         private static Optional<Cause> findFirst(Predicate<Cause> matches) {
@@ -82,7 +82,7 @@ public record CandidateReport(Cause cause, String message) {
      * the message already begins with it, and some causes have no code.
      */
     public String conditionMessage() {
-        return message.startsWith(cause.messagePrefixCode) ? message : cause.messagePrefixCode + ": " + message;
+        return message.startsWith(cause.causeCodeInMessage) ? message : cause.causeCodeInMessage + ": " + message;
     }
 
     /** Creates the report of a standby that is waiting for the lock, naming the current holder if there is one. */

@@ -87,7 +87,7 @@ public final class DurationText {
     }
 
     /** Parses a sequence of numbers with units, and returns their sum in nanoseconds. */
-    private static BigInteger parseNanos(String text, int maxDigits) {
+    private static BigInteger parseNanos(String text, int maxIntegerDigits) {
         if (text.equals("0")) {
             return BigInteger.ZERO;
         }
@@ -99,8 +99,8 @@ public final class DurationText {
                 throw invalidDuration(text, "it must consist of numbers with units");
             }
             Duration unit = parseUnit(part.group(3), text);
-            if (part.group(2).length() > maxDigits) {
-                throw invalidDuration(text, "a number has more than " + maxDigits + " digits");
+            if (part.group(2).length() > maxIntegerDigits) {
+                throw invalidDuration(text, "a number has more than " + maxIntegerDigits + " digits");
             }
             sum = sum.add(new BigDecimal(part.group(1)).multiply(BigDecimal.valueOf(unit.toNanos())));
             next = part.end();

@@ -67,11 +67,11 @@ record JsonMap(Map<?, ?> fields) {
      */
     List<Map<String, String>> labelSets(String name) {
         List<?> values = optionalValue(name, List.class, "a list").orElse(List.of());
-        return values.stream().map(entry -> labelSets(name, entry)).toList();
+        return values.stream().map(labelSetJson -> labelSets(name, labelSetJson)).toList();
     }
 
-    private static Map<String, String> labelSets(String name, Object entry) {
-        if (entry instanceof Map<?, ?> labels && labels.values().stream().allMatch(String.class::isInstance)) {
+    private static Map<String, String> labelSets(String name, Object labelSetJson) {
+        if (labelSetJson instanceof Map<?, ?> labels && labels.values().stream().allMatch(String.class::isInstance)) {
             return labels.entrySet().stream()
                     .collect(toUnmodifiableMap(label -> label.getKey().toString(), label -> (String) label.getValue()));
         }

@@ -522,7 +522,7 @@ public record LockFile(
             return new Nodes(name, uid, maxLeaseDuration, durable, tls, functions, addresses, external, sharing, ips);
         }
 
-        private Map<String, Object> toJson(boolean isLimited) {
+        private Map<String, Object> toJson(boolean isLeaseLimitRequired) {
             Map<String, Object> json = new LinkedHashMap<>();
             json.put("name", name);
             json.put("uid", uid);
@@ -536,7 +536,7 @@ public record LockFile(
             // A set that several clusters share uses a different JSON key, so that an older sidecar finds no Redis
             // nodes. That sidecar would mistake a pod of the same name in another cluster for itself.
             json.put(sharing.isPresent() ? "sharedNodes" : "nodes", addresses);
-            if (isLimited) {
+            if (isLeaseLimitRequired) {
                 json.put("nodes", List.of(NEEDS_NEWER_SIDECAR_PLACEHOLDER));
                 json.put("limitedNodes", addresses);
             }
