@@ -243,10 +243,10 @@ final class Demo {
         return next;
     }
 
-    private void checkAndPrintTakeoverTime(Sample holder, Duration after, Duration limit) throws LauncherException {
-        var took = ConsoleOutput.formatMillis(after);
+    private void checkAndPrintTakeoverTime(Sample holder, Duration takeoverTime, Duration limit) throws LauncherException {
+        var took = ConsoleOutput.formatMillis(takeoverTime);
         require(
-                after.compareTo(limit) <= 0,
+                takeoverTime.compareTo(limit) <= 0,
                 holder.pod() + " holds only after " + took + ", later than " + ConsoleOutput.formatMillis(limit));
         consoleOutput.printSuccess(holder.pod() + " holds after " + took + ", token " + holder.token());
     }

@@ -137,7 +137,7 @@ final class MutualExclusionMonitor implements AutoCloseable {
      * Waits for the first matching sample from the given index on. The timeout is {@code expectedWithin} plus five
      * seconds, so that the caller can still report how long an overdue response took.
      */
-    Sample awaitSample(String what, int fromIndex, Duration expectedWithin, Predicate<Sample> filter)
+    Sample awaitSample(String description, int fromIndex, Duration expectedWithin, Predicate<Sample> filter)
             throws LauncherException {
         var deadline = System.nanoTime() + expectedWithin.plusSeconds(5).toNanos();
         while (System.nanoTime() - deadline < 0) {
@@ -147,7 +147,7 @@ final class MutualExclusionMonitor implements AutoCloseable {
             }
             RestartableProcess.sleep(Duration.ofMillis(2));
         }
-        throw new LauncherException("timed out waiting for " + what);
+        throw new LauncherException("timed out waiting for " + description);
     }
 
     /** Returns the terms that the samples show, in the order of their first samples. */
@@ -161,9 +161,9 @@ final class MutualExclusionMonitor implements AutoCloseable {
         return byToken.values().stream().map(this::toProvenTerm).toList();
     }
 
-    private ProvenTerm toProvenTerm(List<Sample> seen) {
-        var first = seen.getFirst();
-        var last = seen.getLast();
+    private ProvenTerm toProvenTerm(List<Sample> termSamples) {
+        var first = termSamples.getFirst();
+        var last = termSamples.getLast();
         var validUntilNanos = last.sentAtNanos() + last.validFor().toNanos();
         var until = wasKilledOrFrozenWhileValid(last, validUntilNanos) ? validUntilNanos : last.sentAtNanos();
         return new ProvenTerm(first.pod(), first.token(), first.sentAtNanos(), first.receivedAtNanos(), until);

@@ -59,7 +59,7 @@ final class YamlDocument {
 
     private YamlDocument(YamlText file, Node root, Object value) throws UsageException {
         this.file = file;
-        indexNodes("", root);
+        indexYamlNodesByPath("", root);
         try {
             this.json = MAPPER.valueToTree(value);
         } catch (IllegalArgumentException _) {
@@ -67,7 +67,7 @@ final class YamlDocument {
         }
     }
 
-    private void indexNodes(String path, Node node) throws UsageException {
+    private void indexYamlNodesByPath(String path, Node node) throws UsageException {
         yamlNodesByPath.put(path, node);
         if (node.isTwoStepsConstruction()) {
             throw invalidFieldError(path, "contains itself; remove the alias");
@@ -75,12 +75,12 @@ final class YamlDocument {
         if (node instanceof MappingNode mapping) {
             for (var field : mapping.getValue()) {
                 var name = field.getKeyNode() instanceof ScalarNode key ? key.getValue() : "?";
-                indexNodes((path.isEmpty() ? "" : path + ".") + name, field.getValueNode());
+                indexYamlNodesByPath((path.isEmpty() ? "" : path + ".") + name, field.getValueNode());
             }
         }
         if (node instanceof SequenceNode list) {
             for (int i = 0; i < list.getValue().size(); i++) {
-                indexNodes(path + "[" + i + "]", list.getValue().get(i));
+                indexYamlNodesByPath(path + "[" + i + "]", list.getValue().get(i));
             }
         }
     }
@@ -211,21 +211,21 @@ final class YamlDocument {
      * Returns an error for an invalid field. Its message is the field's path followed by the given text, such as
      * {@code spec.nodes is 2; write 1 or 3}.
      */
-    UsageException invalidFieldError(String path, String what) {
-        return errorAtPath(path, (path.isEmpty() ? "the document" : path) + " " + what);
+    UsageException invalidFieldError(String path, String problem) {
+        return errorAtPath(path, (path.isEmpty() ? "the document" : path) + " " + problem);
     }
 
     /**
      * Returns an error located at the field's line or, if the field is missing, at the line of its nearest existing
      * parent.
      */
-    private UsageException errorAtPath(String path, String what) {
+    private UsageException errorAtPath(String path, String problem) {
         var fieldPath = path;
         while (!yamlNodesByPath.containsKey(fieldPath) && !fieldPath.isEmpty()) {
             fieldPath = parentPath(fieldPath);
         }
         var node = yamlNodesByPath.get(fieldPath);
-        return file.errorAtLine(node == null ? 1 : node.getStartMark().getLine() + 1, what);
+        return file.errorAtLine(node == null ? 1 : node.getStartMark().getLine() + 1, problem);
     }
 
     private static String parentPath(String path) {
