@@ -31,7 +31,7 @@ final class InstallationRecord {
 
     /**
      * Whether the installation was upgraded from compatibility format 3 or older. Such an installation keeps the older
-     * default settings. Returns true until {@link #load} succeeds, because those defaults are the conservative choice.
+     * default settings. Returns true until {@link #loadOrCreateOnce} succeeds, because those defaults are the conservative choice.
      */
     boolean wasUpgradedFromOldVersion() {
         return !Boolean.FALSE.equals(wasUpgradedFromOldVersion);
@@ -44,7 +44,7 @@ final class InstallationRecord {
      * @return true if this call loaded the record, false if an earlier call already had
      * @throws KubernetesClientException if a request fails
      */
-    boolean load() {
+    boolean loadOrCreateOnce() {
         if (wasUpgradedFromOldVersion != null) {
             return false;
         }

@@ -76,7 +76,7 @@ final class InterimReconciler implements AutoCloseable {
                 leaderLiveness.observe(readLeaseOrNull(), System.nanoTime());
                 mayLeaderBeDown = leaderLiveness.mayLeaderBeDown();
                 if (leaderLiveness.isLeaderAbsent()) {
-                    syncEndpointsFor(LEASE_POLL_INTERVAL);
+                    syncEndpointsForDuration(LEASE_POLL_INTERVAL);
                 } else {
                     endpointSync = null;
                     Thread.sleep(LEASE_POLL_INTERVAL);
@@ -97,7 +97,7 @@ final class InterimReconciler implements AutoCloseable {
         }
     }
 
-    private void syncEndpointsFor(Duration duration) throws InterruptedException {
+    private void syncEndpointsForDuration(Duration duration) throws InterruptedException {
         EndpointSync running = endpointSync;
         if (running == null) {
             log.info(

@@ -78,7 +78,7 @@ final class LeaderElection implements AutoCloseable {
     private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(4);
 
     /** Error message for HTTP 401. Only a new pod helps, because a restarted container gets the same token. */
-    private static final String UNAUTHORIZED_MESSAGE =
+    private static final String TOKEN_REJECTED_MESSAGE =
             "the API server refuses this pod's token, for example because the operator's ServiceAccount was created again;"
                     + " run kubectl rollout restart for the Deployment holdfast-operator";
 
@@ -100,7 +100,7 @@ final class LeaderElection implements AutoCloseable {
     private volatile boolean leading;
     private volatile boolean isUnauthorized;
     private volatile Optional<String> previousInstallationConflict = Optional.empty();
-    private volatile long lastLeaseResourceVersion;
+    private volatile long lastSeenLeaseResourceVersion;
     private volatile boolean wasEtcdRestored;
     private volatile BooleanSupplier redisLacksQuorum = () -> false;
 
@@ -161,7 +161,7 @@ final class LeaderElection implements AutoCloseable {
 
     private @Nullable Lease readLease() {
         try {
-            long versionBeforeRead = lastLeaseResourceVersion;
+            long versionBeforeRead = lastSeenLeaseResourceVersion;
             Lease lease = leaseResource().get();
             isUnauthorized = false;
             if (lease != null) {
@@ -171,7 +171,7 @@ final class LeaderElection implements AutoCloseable {
         } catch (KubernetesClientException e) {
             if (e.getCode() == HttpURLConnection.HTTP_UNAUTHORIZED && !isUnauthorized) {
                 isUnauthorized = true;
-                log.error(UNAUTHORIZED_MESSAGE);
+                log.error(TOKEN_REJECTED_MESSAGE);
             }
             throw e;
         }
@@ -185,7 +185,7 @@ final class LeaderElection implements AutoCloseable {
     private void detectEtcdRestore(long versionBeforeRead, String currentVersion) {
         if (currentVersion.matches("\\d{1,18}")) {
             long version = Long.parseLong(currentVersion);
-            lastLeaseResourceVersion = version;
+            lastSeenLeaseResourceVersion = version;
             if (version < versionBeforeRead) {
                 log.warn("etcd has returned to an earlier state, so this replica reads all objects again");
                 wasEtcdRestored = true;
@@ -206,7 +206,7 @@ final class LeaderElection implements AutoCloseable {
 
         @Override
         public synchronized @Nullable LeaderElectionRecord get(KubernetesClient apiClient) {
-            versionBeforeRead = lastLeaseResourceVersion;
+            versionBeforeRead = lastSeenLeaseResourceVersion;
             return super.get(apiClient);
         }
 
@@ -222,7 +222,7 @@ final class LeaderElection implements AutoCloseable {
      * {@link PreviousInstallation}. Empty if it can join.
      */
     Optional<String> campaignBlockedReason() {
-        return isUnauthorized ? Optional.of(UNAUTHORIZED_MESSAGE) : previousInstallationConflict;
+        return isUnauthorized ? Optional.of(TOKEN_REJECTED_MESSAGE) : previousInstallationConflict;
     }
 
     boolean isLeading() {
@@ -399,9 +399,9 @@ final class LeaderElection implements AutoCloseable {
     }
 
     /** Waits for a wake-up signal. Returns false on timeout. */
-    private boolean awaitWakeUp(Duration time) {
+    private boolean awaitWakeUp(Duration timeout) {
         try {
-            return wakeUpSignal.tryAcquire(time.toMillis(), TimeUnit.MILLISECONDS);
+            return wakeUpSignal.tryAcquire(timeout.toMillis(), TimeUnit.MILLISECONDS);
         } catch (InterruptedException _) {
             Thread.currentThread().interrupt();
             return true; // Interrupted by close(), which has given up waiting.

@@ -24,7 +24,7 @@ final class LeaderLiveness {
 
     private final String identity;
     private @Nullable String leaseResourceVersion;
-    private long versionFirstSeenNanos;
+    private long leaseLastChangedNanos;
     private boolean hasSeenOtherLeader;
     private @Nullable Long leadingSinceNanos;
     private boolean isLeaderAbsent;
@@ -53,12 +53,12 @@ final class LeaderLiveness {
             if (!lease.getMetadata().getResourceVersion().equals(leaseResourceVersion)) {
                 hasSeenLeaseRenewal |= leaseResourceVersion != null;
                 leaseResourceVersion = lease.getMetadata().getResourceVersion();
-                versionFirstSeenNanos = now;
+                leaseLastChangedNanos = now;
             }
             hasSeenOtherLeader = true;
             isLeaderAbsent = Objects.equals(
                             lease.getSpec().getLeaseDurationSeconds(), LeaderElection.RELEASED_LEASE_DURATION_SECONDS)
-                    || now - versionFirstSeenNanos >= RENEWAL_TIMEOUT.toNanos();
+                    || now - leaseLastChangedNanos >= RENEWAL_TIMEOUT.toNanos();
         }
     }
 

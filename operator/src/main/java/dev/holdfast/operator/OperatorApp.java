@@ -102,18 +102,18 @@ final class OperatorApp implements AutoCloseable {
         return loops != null && loops.nodeSetReconciler.isOpenShift();
     }
 
-    private ServingCertificate createServingCertificate(Consumer<ChainAndKey> server) {
+    private ServingCertificate createServingCertificate(Consumer<ChainAndKey> certificateListener) {
         // The chart gives the Service and the MutatingWebhookConfiguration these names.
         SelfManagedCertificate.WebhookNames location =
                 new SelfManagedCertificate.WebhookNames(config.namespace(), "holdfast-webhook", "holdfast");
         return config.webhookCertificateDirectory().isEmpty()
-                ? new SelfManagedCertificate(client, location, Clock.systemUTC(), server)
+                ? new SelfManagedCertificate(client, location, Clock.systemUTC(), certificateListener)
                 : new MountedCertificate(
-                        Path.of(config.webhookCertificateDirectory()), location.dnsName(), Clock.systemUTC(), server);
+                        Path.of(config.webhookCertificateDirectory()), location.dnsName(), Clock.systemUTC(), certificateListener);
     }
 
     private ReconcileLoops createLoops(KubernetesClient shortTimeoutClient) {
-        if (installationRecord.load()
+        if (installationRecord.loadOrCreateOnce()
                 && installationRecord.wasUpgradedFromOldVersion()
                 && config.injectionSettings().autoCpu() == AutoCpuMode.UNLESS_UPGRADED) {
             log.info(

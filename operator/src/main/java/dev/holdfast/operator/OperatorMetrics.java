@@ -144,14 +144,14 @@ final class OperatorMetrics {
     private synchronized void registerFaultGauge(
             String name,
             String description,
-            String label,
+            String nameLabel,
             Supplier<@Nullable ReconcileLoops> leaderLoops,
             Function<ReconcileLoops, Stream<FaultyResource>> faultyResources) {
         faultGauges.add(new FaultGauge(
                 registry,
                 name,
                 description,
-                label,
+                nameLabel,
                 () -> Stream.ofNullable(leaderLoops.get()).flatMap(faultyResources)));
     }
 

@@ -87,13 +87,13 @@ final class ReconcileLoops implements AutoCloseable {
      * not read, and skips those. Otherwise one deleted namespace would stop the operator for all others.
      *
      * @param clientBuilder builds a separate client for these loops, so that only their watches are tracked
-     * @param watched the namespaces of locks; empty for all
+     * @param watchedNamespaces the namespaces of locks; empty for all
      * @param dedicatedNodeSetSpec the spec of the node set for a namespace that requests its own Redis nodes
      */
     ReconcileLoops(
             KubernetesClientBuilder clientBuilder,
             NodeClient nodes,
-            Set<String> watched,
+            Set<String> watchedNamespaces,
             NodeSetSettings settings,
             Map<String, Object> dedicatedNodeSetSpec,
             Metrics metrics) {
@@ -101,8 +101,8 @@ final class ReconcileLoops implements AutoCloseable {
                 .withHttpClientFactory(TrimmingFactory.reportingTo(watchTracker))
                 .build();
         this.forbiddenNamespaces =
-                watched.stream().filter(it -> !canListLocks(it)).collect(Collectors.toSet());
-        Set<String> served = readableNamespaces(watched);
+                watchedNamespaces.stream().filter(it -> !canListLocks(it)).collect(Collectors.toSet());
+        Set<String> served = readableNamespaces(watchedNamespaces);
         this.settings = settings;
         Clock wallClock = Clock.systemUTC();
         NodeClient permitReleasingClient = new PermitReleasingClient(nodes, reconcileThreads);
@@ -203,15 +203,15 @@ final class ReconcileLoops implements AutoCloseable {
         }
     }
 
-    private Set<String> readableNamespaces(Set<String> watched) {
+    private Set<String> readableNamespaces(Set<String> watchedNamespaces) {
         forbiddenNamespaces.forEach(namespace -> log.atWarn()
                 .addKeyValue("namespace", namespace)
                 .log("the operator has no right to read the locks of this namespace and skips it until it has;"
                         + " if the namespace was deleted, create it and upgrade the chart's release, or remove it"
                         + " from watchNamespaces"));
         Set<String> served =
-                watched.stream().filter(it -> !forbiddenNamespaces.contains(it)).collect(Collectors.toSet());
-        if (served.isEmpty() && !watched.isEmpty()) {
+                watchedNamespaces.stream().filter(it -> !forbiddenNamespaces.contains(it)).collect(Collectors.toSet());
+        if (served.isEmpty() && !watchedNamespaces.isEmpty()) {
             throw new IllegalStateException(
                     "the operator has no right to read the locks of any namespace in watchNamespaces");
         }

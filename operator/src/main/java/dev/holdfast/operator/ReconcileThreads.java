@@ -53,10 +53,10 @@ final class ReconcileThreads implements PermitReleaser {
     }
 
     @Override
-    public <T> T callWithoutConcurrencyPermit(Supplier<T> waiting) {
+    public <T> T callWithoutConcurrencyPermit(Supplier<T> blockingCall) {
         permits.release();
         try {
-            return waiting.get();
+            return blockingCall.get();
         } finally {
             permits.acquireUninterruptibly();
         }

@@ -137,7 +137,7 @@ final class RefusedWorkloads {
         return last;
     }
 
-    private void collectRefusals(@Nullable String namespace, Map<String, FailedCreateEvent> last) {
+    private void collectRefusals(@Nullable String namespace, Map<String, FailedCreateEvent> latestByWorkloadUid) {
         var events = client.v1().events();
         var failures = (namespace == null ? events.inAnyNamespace() : events.inNamespace(namespace))
                 .withField("reason", "FailedCreate");
@@ -150,9 +150,9 @@ final class RefusedWorkloads {
             page.getItems().stream()
                     .flatMap(event -> parse(event).stream())
                     .forEach(it ->
-                            last.merge(it.uid, it, (a, b) -> a.lastTimestamp.compareTo(b.lastTimestamp) > 0 ? a : b));
+                            latestByWorkloadUid.merge(it.uid, it, (a, b) -> a.lastTimestamp.compareTo(b.lastTimestamp) > 0 ? a : b));
             next = page.getMetadata().getContinue();
-        } while (next != null && !next.isEmpty() && last.size() < MAX_WORKLOADS);
+        } while (next != null && !next.isEmpty() && latestByWorkloadUid.size() < MAX_WORKLOADS);
     }
 
     private static Optional<FailedCreateEvent> parse(Event event) {
@@ -233,8 +233,8 @@ final class RefusedWorkloads {
         return conditions != null && conditions.stream().anyMatch(it -> "True".equals(it.get("status")));
     }
 
-    private static long longField(GenericKubernetesResource workload, String part, String field) {
-        Object value = workload.get(part, field);
+    private static long longField(GenericKubernetesResource workload, String section, String field) {
+        Object value = workload.get(section, field);
         return value instanceof Number number ? number.longValue() : 0;
     }
 

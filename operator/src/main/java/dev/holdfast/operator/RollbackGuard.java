@@ -44,11 +44,11 @@ final class RollbackGuard implements Runnable {
     @Override
     public void run() {
         Map<String, String> wanted = new TreeMap<>();
-        firstQualifiedName(sets.get()
+        alphabeticallyFirstQualifiedName(sets.get()
                         .filter(set -> !NodeSetNames.sharingClusterNames(set).isEmpty()))
                 .ifPresent(set -> wanted.put("holdfast.dev/shared-set", set));
-        firstQualifiedName(pausedLocks()).ifPresent(lock -> wanted.put("holdfast.dev/paused-lock", lock));
-        firstQualifiedName(pausedLocks().filter(lock -> lock.getSpec().mode() == DistributedLockSpec.Mode.Shards))
+        alphabeticallyFirstQualifiedName(pausedLocks()).ifPresent(lock -> wanted.put("holdfast.dev/paused-lock", lock));
+        alphabeticallyFirstQualifiedName(pausedLocks().filter(lock -> lock.getSpec().mode() == DistributedLockSpec.Mode.Shards))
                 .ifPresent(lock -> wanted.put("holdfast.dev/paused-shards", lock));
         if (!wanted.equals(lastWrittenAnnotations)) {
             writeAnnotations(wanted);
@@ -63,7 +63,7 @@ final class RollbackGuard implements Runnable {
                                 && Boolean.TRUE.equals(lock.getStatus().barred())));
     }
 
-    private static Optional<String> firstQualifiedName(Stream<? extends HasMetadata> resources) {
+    private static Optional<String> alphabeticallyFirstQualifiedName(Stream<? extends HasMetadata> resources) {
         return resources
                 .map(it ->
                         it.getMetadata().getNamespace() + '/' + it.getMetadata().getName())

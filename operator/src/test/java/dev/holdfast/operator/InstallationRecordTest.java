@@ -45,7 +45,7 @@ class InstallationRecordTest {
     /** Does what a replica does at its start, and returns whether it counts as upgraded. */
     private boolean startReplica() {
         InstallationRecord installationRecord = new InstallationRecord(client, namespace);
-        installationRecord.load();
+        installationRecord.loadOrCreateOnce();
         client.resource(election()).serverSideApply();
         return installationRecord.wasUpgradedFromOldVersion();
     }
