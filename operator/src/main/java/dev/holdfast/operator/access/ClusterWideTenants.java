@@ -48,8 +48,8 @@ record ClusterWideTenants(
     }
 
     @Override
-    public List<Node> adjustNodeStatesForLogicalSets(List<Node> seen, Set<String> ready) {
-        return namespaceNodeSets.refreshVotingNodesPerNamespace(seen, ready);
+    public List<Node> adjustNodeStatesForLogicalSets(List<Node> nodeStates, Set<String> readyNodeNames) {
+        return namespaceNodeSets.refreshVotingNodesPerNamespace(nodeStates, readyNodeNames);
     }
 
     @Override

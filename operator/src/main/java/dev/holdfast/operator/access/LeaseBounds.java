@@ -64,9 +64,9 @@ record LeaseBounds(Map<String, LeaseBound> boundsBySetUid, Optional<Instant> las
      * that reaches {@code maxLeaseDuration}, the entry is removed instead. That also means the full quarantine, but
      * lets the set get a lower bound again later.
      */
-    LeaseBounds raisedTo(Map<String, Duration> needed, Duration maxLeaseDuration) {
+    LeaseBounds raisedTo(Map<String, Duration> requiredBoundsBySetUid, Duration maxLeaseDuration) {
         Map<String, LeaseBound> changed = new HashMap<>(boundsBySetUid);
-        needed.forEach((uid, duration) -> changed.computeIfPresent(
+        requiredBoundsBySetUid.forEach((uid, duration) -> changed.computeIfPresent(
                 uid, (_, bound) -> duration.compareTo(maxLeaseDuration) < 0 ? bound.atLeast(duration) : null));
         return new LeaseBounds(changed, lastWallClockQuarantineEndAt);
     }

@@ -54,13 +54,13 @@ final class LeaseBoundsStore {
      * copied unchanged, so that they keep their field manager. They are dropped if the Secret would be too large,
      * because the Redis users take precedence.
      */
-    static Secret carryOverBounds(Optional<Secret> before, Secret wanted) {
-        before.map(secret -> secret.getData().get(DATA_KEY))
-                .ifPresent(bounds -> wanted.getData().put(DATA_KEY, bounds));
-        if (!AclCapacity.isWithinSizeLimit(wanted)) {
-            wanted.getData().remove(DATA_KEY);
+    static Secret carryOverBounds(Optional<Secret> previousSecret, Secret desiredSecret) {
+        previousSecret.map(secret -> secret.getData().get(DATA_KEY))
+                .ifPresent(bounds -> desiredSecret.getData().put(DATA_KEY, bounds));
+        if (!AclCapacity.isWithinSizeLimit(desiredSecret)) {
+            desiredSecret.getData().remove(DATA_KEY);
         }
-        return wanted;
+        return desiredSecret;
     }
 
     /**

@@ -184,7 +184,7 @@ public final class NamespaceNodeSets {
                 .withQuorumExpectedAt(expectedQuorumTimeBySetUid.get(uid));
         return loadMonitor
                 .shortage()
-                .map(it -> it.addToNodeStatusOfNamespace(ready, namespace))
+                .map(it -> it.applyToNodeSetResolution(ready, namespace))
                 .orElse(ready);
     }
 
@@ -192,13 +192,13 @@ public final class NamespaceNodeSets {
      * Raises a namespace's lease bound if necessary, so that a restarted Redis node stays in quarantine until all
      * leases of this lock have expired. Call it before writing the lock's configuration Secret.
      *
-     * @param configurations the current and the desired version of that Secret
+     * @param lockConfigSecrets the current and the desired version of that Secret
      * @throws io.fabric8.kubernetes.client.KubernetesClientException if the bound could not be read or raised, so that
      *     the Secret must not change
      */
-    public void ensureLeaseBoundCovers(String uid, List<Secret> configurations) {
+    public void ensureLeaseBoundCovers(String uid, List<Secret> lockConfigSecrets) {
         RedisNodeSet set = Objects.requireNonNull(latestSnapshot).set;
-        PublishedLockFiles files = new PublishedLockFiles(configurations);
+        PublishedLockFiles files = new PublishedLockFiles(lockConfigSecrets);
         if (quarantines.isLeaseBoundTooLow(set, uid, files)) {
             withUserChangeLock(() -> {
                 quarantines.raiseLeaseBound(set, uid, files);
@@ -247,9 +247,9 @@ public final class NamespaceNodeSets {
      * Appends the new users, except those whose name already exists. Another replica may have created a namespace's
      * logical set since the last inspection, and that set is kept.
      */
-    private static List<NodeUser> withNewUsersAdded(List<NodeUser> users, List<NodeUser> fresh) {
+    private static List<NodeUser> withNewUsersAdded(List<NodeUser> users, List<NodeUser> newUsers) {
         Set<String> names = users.stream().map(NodeUser::name).collect(Collectors.toSet());
-        return Stream.concat(users.stream(), fresh.stream().filter(user -> !names.contains(user.name())))
+        return Stream.concat(users.stream(), newUsers.stream().filter(user -> !names.contains(user.name())))
                 .toList();
     }
 
@@ -333,9 +333,9 @@ public final class NamespaceNodeSets {
      * Adds this version's Redis functions to a Base64-encoded functions file. Those of older versions stay, because
      * running sidecars call them.
      */
-    private static String withCurrentRedisFunctionsAdded(String present) {
+    private static String withCurrentRedisFunctionsAdded(String functionsFileBase64) {
         return Base64.getEncoder()
-                .encodeToString(Functions.file(Base64.getDecoder().decode(present)));
+                .encodeToString(Functions.file(Base64.getDecoder().decode(functionsFileBase64)));
     }
 
     /**
@@ -367,7 +367,7 @@ public final class NamespaceNodeSets {
     private Optional<NodeUser> advanceUserRemoval(RedisNodeSet set, NodeSetSecrets secrets, NodeUser user) {
         assert userChangeLock.isHeldByCurrentThread();
         boolean mayLogIn = !user.passwordHashes().isEmpty();
-        if (!mayLogIn && !secrets.areUsersSynced(set)) {
+        if (!mayLogIn && !secrets.areUsersSyncedToMajority(set)) {
             deletedNamespaceLeaseWaits.remove(
                     user.uid()); // Restart the wait: most nodes may still accept the old password.
             return Optional.of(user);
@@ -379,7 +379,7 @@ public final class NamespaceNodeSets {
             deletedNamespaceLeaseWaits.remove(user.uid()); // The second wait starts once the nodes reject the password.
             return Optional.of(new NodeUser(user.name(), user.rights(), user.uid(), List.of()));
         }
-        if (!deleteKeys(user)) {
+        if (!deleteLogicalSetKeys(user)) {
             return Optional.of(user);
         }
         deletedNamespaceLeaseWaits.remove(user.uid());
@@ -392,7 +392,7 @@ public final class NamespaceNodeSets {
     }
 
     /** Deletes the keys of a logical set. Returns whether this succeeded on all nodes. */
-    private boolean deleteKeys(NodeUser user) {
+    private boolean deleteLogicalSetKeys(NodeUser user) {
         return callAllNodes(it -> it.delete(user.uid())).stream()
                 .allMatch(outcome -> outcome instanceof Outcome.Done<Long>);
     }

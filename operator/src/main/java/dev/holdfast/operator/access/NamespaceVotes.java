@@ -46,29 +46,29 @@ record NamespaceVotes(List<Optional<Set<String>>> votingSetUidsByNodeIndex) {
      * Returns the states of the Redis nodes, adjusted for the namespaces' logical sets. A voting node is reported as
      * quarantined if it does not vote yet on one of the sets that {@code awaited} requires.
      *
-     * @param seen the states of the nodes on the cluster's own set
-     * @param awaited returns the logical sets that a node must vote on, by the node's name
+     * @param nodeStates the states of the nodes on the cluster's own set
+     * @param requiredSetUidsByNodeName returns the logical sets that a node must vote on, by the node's name
      */
-    List<Node> markQuarantinedUnlessVotingOnSets(List<Node> seen, Function<String, Set<String>> awaited) {
+    List<Node> markQuarantinedUnlessVotingOnSets(List<Node> nodeStates, Function<String, Set<String>> requiredSetUidsByNodeName) {
         return votingSetUidsByNodeIndex.isEmpty()
-                ? seen
-                : IntStream.range(0, seen.size())
+                ? nodeStates
+                : IntStream.range(0, nodeStates.size())
                         .mapToObj(slot -> markNodeQuarantinedUnlessVoting(
-                                seen.get(slot),
+                                nodeStates.get(slot),
                                 votingSetUidsByNodeIndex.get(slot),
-                                awaited.apply(seen.get(slot).name())))
+                                requiredSetUidsByNodeName.apply(nodeStates.get(slot).name())))
                         .toList();
     }
 
-    private static Node markNodeQuarantinedUnlessVoting(Node node, Optional<Set<String>> voting, Set<String> awaited) {
+    private static Node markNodeQuarantinedUnlessVoting(Node node, Optional<Set<String>> votingSetUids, Set<String> awaited) {
         if (node.state() != State.Voting) {
             return node;
         }
-        if (voting.isEmpty()) {
+        if (votingSetUids.isEmpty()) {
             return new Node(node.name(), node.address(), State.Unreachable, "it stopped answering");
         }
         long missing =
-                awaited.stream().filter(uid -> !voting.get().contains(uid)).count();
+                awaited.stream().filter(uid -> !votingSetUids.get().contains(uid)).count();
         return missing == 0
                 ? node
                 : new Node(

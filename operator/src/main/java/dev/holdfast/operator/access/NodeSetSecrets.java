@@ -109,21 +109,21 @@ final class NodeSetSecrets {
                         && belongsToSet(set, it)
                         && !lastFilesBySetUid.containsKey(set.getMetadata().getUid())))
                 .or(() -> own);
-        boolean isCopy = nodeFilesSecret.isPresent()
+        boolean wereSecretsCopied = nodeFilesSecret.isPresent()
                 && intact.isEmpty()
                 && !lastFilesBySetUid.containsKey(set.getMetadata().getUid());
         NodeFiles stored = storedOrLastKnownFiles(set, intact);
         NodeFiles wanted = change.apply(stored);
         List<SidecarPassword> before = wanted.users().stream()
                 .map(user -> readSidecarPassword(names, user))
-                .map(sidecarPassword -> mayHavePasswordOfOtherSet(set, sidecarPassword, isCopy)
+                .map(sidecarPassword -> mayHavePasswordOfOtherSet(set, sidecarPassword, wereSecretsCopied)
                         ? sidecarPassword.withoutPassword()
                         : sidecarPassword)
                 .toList();
         String request = SecretStore.annotation(set, ROTATE_ANNOTATION);
         Instant now = wallClock.instant();
         List<SidecarPassword> after = before.stream()
-                .map(sidecarPassword -> isNamespaceUnavailable(sidecarPassword)
+                .map(sidecarPassword -> isSecretMissingInUnavailableNamespace(sidecarPassword)
                         ? sidecarPassword
                         : withPasswordFromFailedSecretWrite(set, sidecarPassword, now)
                                 .advanceRotation(request, now, secretPropagationTimeout))
@@ -134,7 +134,7 @@ final class NodeSetSecrets {
                 wanted.functionsFileBase64(),
                 NodeSetNames.usesTls(set)
                         ? Optional.of(NodeCertificates.ensureCurrent(
-                                set, store, isCopy, trustedCaBundles(set, intact, before), now))
+                                set, store, wereSecretsCopied, trustedCaBundles(set, intact, before), now))
                         : Optional.empty());
 
         String uid = set.getMetadata().getUid();
@@ -216,9 +216,9 @@ final class NodeSetSecrets {
      * password.
      */
     private static boolean mayHavePasswordOfOtherSet(
-            RedisNodeSet set, SidecarPassword sidecarPassword, boolean isCopy) {
+            RedisNodeSet set, SidecarPassword sidecarPassword, boolean wereSecretsCopied) {
         return sidecarPassword.user().passwordHashes().isEmpty()
-                && (isCopy
+                && (wereSecretsCopied
                         || sidecarPassword
                                 .secret()
                                 .filter(it -> it.hasOwnerReferenceFor(set))
@@ -231,7 +231,7 @@ final class NodeSetSecrets {
     }
 
     /** Whether a majority of the Redis nodes has accepted the ACL users that this replica last wrote for the set. */
-    boolean areUsersSynced(RedisNodeSet set) {
+    boolean areUsersSyncedToMajority(RedisNodeSet set) {
         return !setsWithUnsyncedUsers.contains(set.getMetadata().getUid());
     }
 
@@ -302,7 +302,7 @@ final class NodeSetSecrets {
      * Whether the user's Secret is missing and cannot be created, because its namespace is terminating, deleted or no
      * longer watched.
      */
-    private boolean isNamespaceUnavailable(SidecarPassword sidecarPassword) {
+    private boolean isSecretMissingInUnavailableNamespace(SidecarPassword sidecarPassword) {
         return sidecarPassword.secret().isEmpty()
                 && namespaceOf(sidecarPassword.user())
                         .filter(name -> store.namespaceState(name) != NamespaceState.ACTIVE)
@@ -405,12 +405,12 @@ final class NodeSetSecrets {
     }
 
     private void recordRotationEvents(
-            RedisNodeSet set, String request, List<SidecarPassword> before, List<SidecarPassword> after) {
-        String deduplicationKey = Integer.toHexString(request.hashCode());
+            RedisNodeSet set, String rotationRequestId, List<SidecarPassword> before, List<SidecarPassword> after) {
+        String deduplicationKey = Integer.toHexString(rotationRequestId.hashCode());
         boolean isRotationRequested = before.stream()
                 .anyMatch(sidecarPassword -> !sidecarPassword.password().isEmpty()
-                        && !sidecarPassword.rotationRequestId().equals(request));
-        if (isRotationRequested && !request.isEmpty()) {
+                        && !sidecarPassword.rotationRequestId().equals(rotationRequestId));
+        if (isRotationRequested && !rotationRequestId.isEmpty()) {
             events.normal(
                     set,
                     "PasswordChanging",

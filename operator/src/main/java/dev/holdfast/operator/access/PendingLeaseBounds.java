@@ -53,16 +53,16 @@ final class PendingLeaseBounds {
      * older pods are gone and their leases have expired. Also raises bounds to cover the current lock configurations,
      * and drops the bounds of deleted sets. May block on the API server.
      *
-     * @param namespaces the names of the namespaces, by the uids of their logical sets
+     * @param namespacesBySetUid the names of the namespaces, by the uids of their logical sets
      */
     LeaseBounds computeNextBounds(
-            LeaseBounds before, Map<String, String> namespaces, List<Secret> cached, Duration maxLeaseDuration) {
-        Map<String, List<Secret>> secrets = cached.stream()
+            LeaseBounds before, Map<String, String> namespacesBySetUid, List<Secret> cachedSecrets, Duration maxLeaseDuration) {
+        Map<String, List<Secret>> secrets = cachedSecrets.stream()
                 .collect(Collectors.groupingBy(secret -> secret.getMetadata().getNamespace()));
         Map<String, List<Pod>> activePods = pods.listCached()
                 .collect(Collectors.groupingBy(pod -> pod.getMetadata().getNamespace()));
         Map<String, LeaseBound> after = new HashMap<>();
-        namespaces.forEach((uid, namespace) -> {
+        namespacesBySetUid.forEach((uid, namespace) -> {
             LeaseBound bound = before.boundsBySetUid()
                     .getOrDefault(uid, newPendingBound())
                     .atLeast(new PublishedLockFiles(secrets.getOrDefault(namespace, List.of()))
@@ -90,8 +90,8 @@ final class PendingLeaseBounds {
     }
 
     private boolean haveLeasesOfOlderPodsExpired(
-            String uid, Instant until, List<Pod> activePods, Duration maxLeaseDuration) {
-        if (wallClock.instant().isBefore(until) || hasPodCreatedBefore(activePods.stream(), until)) {
+            String uid, Instant podCreationCutoff, List<Pod> activePods, Duration maxLeaseDuration) {
+        if (wallClock.instant().isBefore(podCreationCutoff) || hasPodCreatedBefore(activePods.stream(), podCreationCutoff)) {
             leaseExpiryWaitsForOlderPods.reset(uid);
             return false;
         }
@@ -123,8 +123,8 @@ final class PendingLeaseBounds {
         }
     }
 
-    private static boolean hasPodCreatedBefore(Stream<Pod> activePods, Instant until) {
+    private static boolean hasPodCreatedBefore(Stream<Pod> activePods, Instant cutoff) {
         return activePods.anyMatch(
-                pod -> Instant.parse(pod.getMetadata().getCreationTimestamp()).isBefore(until));
+                pod -> Instant.parse(pod.getMetadata().getCreationTimestamp()).isBefore(cutoff));
     }
 }

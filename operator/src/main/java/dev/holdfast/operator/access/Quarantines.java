@@ -134,11 +134,11 @@ public final class Quarantines {
      * of deleted sets. A failure is only logged: it merely keeps quarantines long, and must not stop the set's
      * reconciliation.
      */
-    void reconcileLeaseBounds(RedisNodeSet set, Map<String, String> namespaces, List<Secret> cached) {
+    void reconcileLeaseBounds(RedisNodeSet set, Map<String, String> namespacesBySetUid, List<Secret> cachedSecrets) {
         try {
             lastKnownLeaseBounds = leaseBoundsStore.update(
                     set,
-                    before -> pendingLeaseBounds.computeNextBounds(before, namespaces, cached, maxLeaseDuration(set)));
+                    before -> pendingLeaseBounds.computeNextBounds(before, namespacesBySetUid, cachedSecrets, maxLeaseDuration(set)));
         } catch (KubernetesClientException e) {
             lastKnownLeaseBounds = LeaseBounds.NONE;
             log.atWarn()
@@ -153,17 +153,17 @@ public final class Quarantines {
      * @param uid the uid of a namespace's logical set, or of the node set itself. The node set itself has no locks. It
      *     uses the longest quarantine of all namespaces, so that its status shows when a Redis node serves all of them
      *     again
-     * @param namespaces the names of the namespaces, by the uids of their logical sets
+     * @param namespacesBySetUid the names of the namespaces, by the uids of their logical sets
      */
     EarlyAdmission earlyQuarantineEndPolicyFor(
-            RedisNodeSet set, String uid, Map<String, String> namespaces, SharedNodes nodes) {
+            RedisNodeSet set, String uid, Map<String, String> namespacesBySetUid, SharedNodes nodes) {
         return new EarlyAdmission() {
             @Override
             public CompletionStage<Bound> readBound() {
                 return inBackground(() -> {
-                    String namespace = namespaces.get(uid);
+                    String namespace = namespacesBySetUid.get(uid);
                     Duration bound = namespace == null
-                            ? readMaxLeaseBoundOfAllNamespaces(set, namespaces)
+                            ? readMaxLeaseBoundOfAllNamespaces(set, namespacesBySetUid)
                             : readRequiredQuarantine(set, uid, namespace);
                     return new Bound(Collections.max(List.of(bound, MIN_QUARANTINE)), trustsWallClocks);
                 });
@@ -177,9 +177,9 @@ public final class Quarantines {
         };
     }
 
-    private Duration readMaxLeaseBoundOfAllNamespaces(RedisNodeSet set, Map<String, String> namespaces) {
+    private Duration readMaxLeaseBoundOfAllNamespaces(RedisNodeSet set, Map<String, String> namespacesBySetUid) {
         LeaseBounds bounds = leaseBoundsStore.read(set);
-        return namespaces.keySet().stream()
+        return namespacesBySetUid.keySet().stream()
                 .map(uid -> bounds.confirmedLeaseBound(uid).orElse(maxLeaseDuration(set)))
                 .max(Comparator.naturalOrder())
                 .orElse(maxLeaseDuration(set));

@@ -61,7 +61,7 @@ record ResourceShortage(CapacityCondition condition, List<String> blockedNamespa
      * Adds this shortage to the node status that a namespace's locks report. A blocked namespace is reported as having
      * no quorum.
      */
-    NodeSetResolution.Ready addToNodeStatusOfNamespace(NodeSetResolution.Ready nodes, String namespace) {
+    NodeSetResolution.Ready applyToNodeSetResolution(NodeSetResolution.Ready nodes, String namespace) {
         return blocksAllNamespaces || blockedNamespaces.contains(namespace)
                 ? new NodeSetResolution.Ready(nodes.nodes(), false, condition.message())
                 : new NodeSetResolution.Ready(

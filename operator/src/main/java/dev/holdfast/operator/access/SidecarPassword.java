@@ -117,10 +117,10 @@ record SidecarPassword(
     }
 
     /** Builds the desired credentials Secret with this password. */
-    Secret desiredSecret(String set, String namespace, String name, String authorities) {
+    Secret desiredSecret(String set, String namespace, String name, String caBundle) {
         Map<String, String> texts = new TreeMap<>(Map.of(USERNAME, user.name(), PASSWORD, password));
-        if (!authorities.isEmpty()) {
-            texts.put(NodeFiles.CA_FILE, authorities);
+        if (!caBundle.isEmpty()) {
+            texts.put(NodeFiles.CA_FILE, caBundle);
         }
         return SecretStore.secretBuilder(set, namespace, name, texts)
                 .editMetadata()

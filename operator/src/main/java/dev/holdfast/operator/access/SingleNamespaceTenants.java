@@ -53,8 +53,8 @@ record SingleNamespaceTenants(
     }
 
     @Override
-    public List<Node> adjustNodeStatesForLogicalSets(List<Node> seen, Set<String> ready) {
-        return seen;
+    public List<Node> adjustNodeStatesForLogicalSets(List<Node> nodeStates, Set<String> readyNodeNames) {
+        return nodeStates;
     }
 
     @Override
