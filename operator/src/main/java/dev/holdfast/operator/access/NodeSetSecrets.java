@@ -120,7 +120,7 @@ final class NodeSetSecrets {
                         ? sidecarPassword.withoutPassword()
                         : sidecarPassword)
                 .toList();
-        String request = SecretStore.annotation(set, ROTATE_ANNOTATION);
+        String request = SecretStore.annotationOrEmpty(set, ROTATE_ANNOTATION);
         Instant now = wallClock.instant();
         List<SidecarPassword> after = before.stream()
                 .map(sidecarPassword -> isSecretMissingInUnavailableNamespace(sidecarPassword)
@@ -288,7 +288,7 @@ final class NodeSetSecrets {
                         sidecarPassword.user(),
                         sidecarPassword.secret(),
                         password,
-                        SecretStore.annotation(set, ROTATE_ANNOTATION),
+                        SecretStore.annotationOrEmpty(set, ROTATE_ANNOTATION),
                         now);
     }
 

@@ -59,7 +59,7 @@ record SidecarPassword(
 
     private static String rotationRequestId(Secret secret) {
         return secret.getMetadata().getAnnotations().containsKey(ROTATION_REQUEST_ANNOTATION)
-                ? SecretStore.annotation(secret, ROTATION_REQUEST_ANNOTATION)
+                ? SecretStore.annotationOrEmpty(secret, ROTATION_REQUEST_ANNOTATION)
                 : SecretStore.decodedValue(secret, LEGACY_ROTATION_REQUEST_KEY);
     }
 

@@ -31,15 +31,15 @@ public final class Conditions {
         return add(type, "Unknown", reason, message);
     }
 
-    private Conditions add(String type, String value, String reason, String message) {
+    private Conditions add(String type, String status, String reason, String message) {
         String since = find(previousConditions, type)
-                .filter(condition -> condition.getStatus().equals(value))
+                .filter(condition -> condition.getStatus().equals(status))
                 .map(Condition::getLastTransitionTime)
                 .orElseGet(() ->
                         wallClock.instant().truncatedTo(ChronoUnit.SECONDS).toString());
         newConditions.add(new ConditionBuilder()
                 .withType(type)
-                .withStatus(value)
+                .withStatus(status)
                 .withReason(reason)
                 .withMessage(message)
                 .withObservedGeneration(generation)

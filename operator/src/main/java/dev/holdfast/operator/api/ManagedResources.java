@@ -65,10 +65,10 @@ public final class ManagedResources<R extends HasMetadata, P extends HasMetadata
      */
     private record AppliedState(String resourceVersion, UUID desiredDigest) {
 
-        static AppliedState of(HasMetadata found, HasMetadata wanted, Context<?> context) {
-            String json = context.getClient().getKubernetesSerialization().asJson(wanted);
+        static AppliedState of(HasMetadata actual, HasMetadata desired, Context<?> context) {
+            String json = context.getClient().getKubernetesSerialization().asJson(desired);
             return new AppliedState(
-                    found.getMetadata().getResourceVersion(), UUID.nameUUIDFromBytes(json.getBytes(UTF_8)));
+                    actual.getMetadata().getResourceVersion(), UUID.nameUUIDFromBytes(json.getBytes(UTF_8)));
         }
     }
 
@@ -106,9 +106,9 @@ public final class ManagedResources<R extends HasMetadata, P extends HasMetadata
      * Creates and updates these objects, and deletes the owner's other objects of this kind if {@link
      * #isDeletableByThisVersion} allows it.
      */
-    public void apply(P owner, List<R> wanted, Context<P> context) {
-        wanted.forEach(Labels::excludeFromBackups);
-        context.managedWorkflowAndDependentResourceContext().put(this, wanted);
+    public void apply(P owner, List<R> desired, Context<P> context) {
+        desired.forEach(Labels::excludeFromBackups);
+        context.managedWorkflowAndDependentResourceContext().put(this, desired);
         reconcile(owner, context);
     }
 
@@ -124,9 +124,9 @@ public final class ManagedResources<R extends HasMetadata, P extends HasMetadata
                         .withName(name())
                         .withLabelSelector(Labels.MANAGED_BY_SELECTOR)
                         .withInformerListLimit(LIST_PAGE_SIZE)
-                        .withSecondaryToPrimaryMapper((R found) -> Orphans.isOrphan(found)
-                                ? Orphans.ownerFromLabels(found, kind)
-                                : byOwner.toPrimaryResourceIDs(found))
+                        .withSecondaryToPrimaryMapper((R actual) -> Orphans.isOrphan(actual)
+                                ? Orphans.ownerFromLabels(actual, kind)
+                                : byOwner.toPrimaryResourceIDs(actual))
                         .build(),
                 context);
     }
@@ -136,26 +136,26 @@ public final class ManagedResources<R extends HasMetadata, P extends HasMetadata
      * compared. It then matches if neither its resourceVersion nor the desired state has changed since the last apply.
      */
     @Override
-    public Result<R> match(R found, R wanted, P owner, Context<P> context) {
-        if (Orphans.isOrphan(found)) {
-            return Result.computed(false, wanted);
+    public Result<R> match(R actual, R desired, P owner, Context<P> context) {
+        if (Orphans.isOrphan(actual)) {
+            return Result.computed(false, desired);
         }
-        if (!TrimAnnotations.isTruncated(found)) {
-            return super.match(found, wanted, owner, context);
+        if (!TrimAnnotations.isTruncated(actual)) {
+            return super.match(actual, desired, owner, context);
         }
-        addReferenceHandlingMetadata(wanted, owner);
-        AppliedState current = AppliedState.of(found, wanted, context);
+        addReferenceHandlingMetadata(desired, owner);
+        AppliedState current = AppliedState.of(actual, desired, context);
         synchronized (lastAppliedByUid) {
             return Result.computed(
-                    current.equals(lastAppliedByUid.get(found.getMetadata().getUid())), wanted);
+                    current.equals(lastAppliedByUid.get(actual.getMetadata().getUid())), desired);
         }
     }
 
     @Override
-    public R create(R wanted, P owner, Context<P> context) {
-        creationValidator.accept(owner, wanted);
+    public R create(R desired, P owner, Context<P> context) {
+        creationValidator.accept(owner, desired);
         try {
-            return super.create(wanted, owner, context);
+            return super.create(desired, owner, context);
         } catch (KubernetesClientException e) {
             // Report the conflict as AlreadyExists. The SDK creates an object by applying it with a resourceVersion
             // that no object has, so the API server reports a taken name as if it were a concurrent modification.
@@ -167,28 +167,28 @@ public final class ManagedResources<R extends HasMetadata, P extends HasMetadata
     }
 
     @Override
-    public R update(R found, R wanted, P owner, Context<P> context) {
+    public R update(R actual, R desired, P owner, Context<P> context) {
         // The SDK updates a Secret by replacing it, which needs its full metadata. It applies all other kinds.
-        R whole = found instanceof Secret secret
+        R whole = actual instanceof Secret secret
                 ? resourceType().cast(SecretView.withFullMetadata(context.getClient(), secret))
-                : found;
-        if (found instanceof Secret present) {
-            if (Orphans.isOrphan(found)) {
+                : actual;
+        if (actual instanceof Secret present) {
+            if (Orphans.isOrphan(actual)) {
                 // Add the owner here, because the SDK keeps the owners that a Secret already has.
                 whole.addOwnerReference(owner);
                 // If only the owner changes, the SDK would skip the write, so write it here. If the data differs too,
                 // leave the write to the SDK, which changes both at once. That matters because the webhook accepts a
                 // lock's pods as soon as the lock owns its Secret.
-                if (present.getData().equals(((Secret) wanted).getData())) {
+                if (present.getData().equals(((Secret) desired).getData())) {
                     whole = context.getClient().resource(whole).update();
                 }
             }
-        } else if (!found.hasOwnerReferenceFor(owner)) {
-            prepareAdoption(found, wanted, context);
+        } else if (!actual.hasOwnerReferenceFor(owner)) {
+            prepareAdoption(actual, desired, context);
         }
-        R updated = super.update(whole, wanted, owner, context);
+        R updated = super.update(whole, desired, owner, context);
         if (TrimAnnotations.isTruncated(updated)) {
-            AppliedState current = AppliedState.of(updated, wanted, context);
+            AppliedState current = AppliedState.of(updated, desired, context);
             synchronized (lastAppliedByUid) {
                 lastAppliedByUid.putLast(updated.getMetadata().getUid(), current);
                 if (lastAppliedByUid.size() > MAX_LAST_APPLIED_ENTRIES) {
@@ -203,38 +203,38 @@ public final class ManagedResources<R extends HasMetadata, P extends HasMetadata
      * Prepares the adoption of an object. Takes over its managed fields if necessary, and pins the resourceVersion, so
      * that the apply fails if somebody else has changed the object since it was cached.
      */
-    private void prepareAdoption(R found, R wanted, Context<P> context) {
+    private void prepareAdoption(R actual, R desired, Context<P> context) {
         // The cache keeps only the operator's own managedFields entry, so an empty list means that it manages no field
         // yet.
-        R taken = found.getMetadata().getManagedFields().isEmpty()
+        R taken = actual.getMetadata().getManagedFields().isEmpty()
                 ? Orphans.takeOverManagedFields(
                         context.getClient(),
-                        found,
+                        actual,
                         context.getControllerConfiguration().fieldManager())
-                : found;
-        wanted.getMetadata().setResourceVersion(taken.getMetadata().getResourceVersion());
+                : actual;
+        desired.getMetadata().setResourceVersion(taken.getMetadata().getResourceVersion());
     }
 
     @Override
     @SuppressWarnings("unchecked")
     public Map<ResourceID, R> desiredResources(P primary, Context<P> context) {
-        List<R> wanted = context.managedWorkflowAndDependentResourceContext().getMandatory(this, List.class);
-        return wanted.stream().collect(Collectors.toMap(ResourceID::fromResource, Function.identity()));
+        List<R> desired = context.managedWorkflowAndDependentResourceContext().getMandatory(this, List.class);
+        return desired.stream().collect(Collectors.toMap(ResourceID::fromResource, Function.identity()));
     }
 
     @Override
     public Map<ResourceID, R> getSecondaryResources(P primary, Context<P> context) {
-        Map<ResourceID, R> wanted = desiredResources(primary, context);
+        Map<ResourceID, R> desired = desiredResources(primary, context);
         return context.getSecondaryResourcesAsStream(resourceType())
-                .filter(found -> isManaged(primary, found, wanted.get(ResourceID.fromResource(found))))
+                .filter(actual -> isManaged(primary, actual, desired.get(ResourceID.fromResource(actual))))
                 .collect(Collectors.toMap(ResourceID::fromResource, Function.identity()));
     }
 
-    private boolean isManaged(P owner, R found, @Nullable R wanted) {
-        if (wanted == null) {
-            return isDeletableByThisVersion.test(owner, found);
+    private boolean isManaged(P owner, R actual, @Nullable R desired) {
+        if (desired == null) {
+            return isDeletableByThisVersion.test(owner, actual);
         }
         // Do not adopt while the owner is being deleted, because the garbage collector then orphans objects on purpose.
-        return !Orphans.isOrphan(found) || (!owner.isMarkedForDeletion() && Orphans.hasLabelsOf(found, wanted));
+        return !Orphans.isOrphan(actual) || (!owner.isMarkedForDeletion() && Orphans.hasLabelsOf(actual, desired));
     }
 }

@@ -213,13 +213,13 @@ public record SecretStore(
         return Base64.getEncoder().encodeToString(text.getBytes(UTF_8));
     }
 
-    public static String annotation(HasMetadata resource, String name) {
+    public static String annotationOrEmpty(HasMetadata resource, String name) {
         return resource.getMetadata().getAnnotations().getOrDefault(name, "");
     }
 
     public static Optional<Instant> instantAnnotation(Secret secret, String annotation) {
         try {
-            return Optional.of(Instant.parse(annotation(secret, annotation)));
+            return Optional.of(Instant.parse(annotationOrEmpty(secret, annotation)));
         } catch (DateTimeException _) {
             return Optional.empty();
         }

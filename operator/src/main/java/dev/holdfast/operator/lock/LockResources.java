@@ -109,7 +109,7 @@ final class LockResources {
         return new SidecarCompatibility(
                 LockFile.requiresLeaseLimit(
                         Json.parseObject(SecretStore.decodedValue(secret, LockFile.name(lockName)))),
-                Optional.of(SecretStore.annotation(secret, INCOMPATIBLE_SIDECAR_IMAGE_ANNOTATION))
+                Optional.of(SecretStore.annotationOrEmpty(secret, INCOMPATIBLE_SIDECAR_IMAGE_ANNOTATION))
                         .filter(image -> !image.isEmpty()));
     }
 

@@ -142,7 +142,7 @@ final class ClusterNodeSetApplier {
      */
     private @Nullable ApplyResult applyTo(@Nullable GenericKubernetesResource existing) {
         if (existing != null
-                && SecretStore.annotation(existing, APPLIED_HASH_ANNOTATION).equals(specHash)) {
+                && SecretStore.annotationOrEmpty(existing, APPLIED_HASH_ANNOTATION).equals(specHash)) {
             return new ApplyResult(existing.getMetadata().getUid(), ConfiguredCondition.ACCEPTED);
         }
         String refusal;
@@ -162,7 +162,7 @@ final class ClusterNodeSetApplier {
         GenericKubernetesResource set = existing;
         if (isPartial
                 && (existing == null
-                        || !SecretStore.annotation(existing, APPLIED_HASH_ANNOTATION)
+                        || !SecretStore.annotationOrEmpty(existing, APPLIED_HASH_ANNOTATION)
                                 .equals(partialHash))) {
             set = write(existing, fieldValidation.acceptedSpec, partialHash);
         }
