@@ -45,11 +45,11 @@ public final class CertificateRenewal {
      * trust a new CA before a server presents a certificate from it.
      *
      * @param stored the content of the Secret; empty if there is none
-     * @param trusted PEM of the CAs that clients already trust; they stay trusted if the Secret is lost
+     * @param trustedCaBundle PEM of the CAs that clients already trust; they stay trusted if the Secret is lost
      * @param names the DNS names of the servers
      */
     public static StoredCertificates renewIfDue(
-            Purpose purpose, Map<String, String> stored, String trusted, List<String> names, Instant now) {
+            Purpose purpose, Map<String, String> stored, String trustedCaBundle, List<String> names, Instant now) {
         StoredCertificates before = StoredCertificates.of(stored);
         CertificateAuthority authority;
         boolean isLeafDue;
@@ -65,7 +65,7 @@ public final class CertificateRenewal {
                         .addKeyValue("reason", e.getClass().getSimpleName())
                         .log("a Secret holds no certificates of Holdfast; its content is replaced");
             }
-            return create(purpose, names, now).withPreviousCas(recentCaCertificatesPem(trusted));
+            return create(purpose, names, now).withPreviousCas(recentCaCertificatesPem(trustedCaBundle));
         }
         if (isDueForRenewal(authority.certificate(), now)) {
             log.atInfo().addKeyValue("of", purpose.displayName).log("a CA is renewed");
@@ -90,9 +90,9 @@ public final class CertificateRenewal {
      * Returns the first four CAs of a PEM bundle, which are the most recent ones, or an empty string if it is invalid.
      * Clients may need these previous CAs until all servers present a new certificate.
      */
-    private static String recentCaCertificatesPem(String authorities) {
+    private static String recentCaCertificatesPem(String caBundle) {
         try {
-            return Pem.parseCertificates(authorities).stream()
+            return Pem.parseCertificates(caBundle).stream()
                     .limit(MAX_PREVIOUS_CA_CERTIFICATES)
                     .map(Pem::write)
                     .collect(Collectors.joining());

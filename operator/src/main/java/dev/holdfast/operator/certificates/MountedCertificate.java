@@ -150,9 +150,9 @@ public final class MountedCertificate extends ServingCertificate {
         }
     }
 
-    private String readFile(Path current, String file) throws IOException {
+    private String readFile(Path dataDirectory, String file) throws IOException {
         try {
-            return new String(Files.readAllBytes(current.resolve(file)), StandardCharsets.UTF_8);
+            return new String(Files.readAllBytes(dataDirectory.resolve(file)), StandardCharsets.UTF_8);
         } catch (NoSuchFileException e) {
             throw new IOException(file + " is missing in " + directory, e);
         }

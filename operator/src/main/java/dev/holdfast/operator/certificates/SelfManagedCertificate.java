@@ -161,10 +161,10 @@ public final class SelfManagedCertificate extends ServingCertificate {
     /**
      * Returns the certificates in the Secret, after creating or renewing them if necessary.
      *
-     * @param trusted PEM of the CAs that the API server trusts. If the Secret is lost, they stay trusted, because other
+     * @param trustedCaBundle PEM of the CAs that the API server trusts. If the Secret is lost, they stay trusted, because other
      *     replicas present the old certificate until their next check
      */
-    private StoredCertificates loadOrRenew(String trusted) {
+    private StoredCertificates loadOrRenew(String trustedCaBundle) {
         for (int attempt = 0; attempt < MAX_WRITE_ATTEMPTS; attempt++) {
             Secret found = client.secrets()
                     .inNamespace(webhookNames.namespace())
@@ -172,7 +172,7 @@ public final class SelfManagedCertificate extends ServingCertificate {
                     .get();
             Map<String, String> texts = found == null ? Map.of() : decodeBase64(found);
             StoredCertificates current = CertificateRenewal.renewIfDue(
-                    Purpose.WEBHOOK, texts, trusted, webhookNames.allDnsNames(), clock.instant());
+                    Purpose.WEBHOOK, texts, trustedCaBundle, webhookNames.allDnsNames(), clock.instant());
             if (current.equals(StoredCertificates.of(texts)) || tryWriteSecret(found, current)) {
                 return current;
             }
@@ -246,8 +246,8 @@ public final class SelfManagedCertificate extends ServingCertificate {
      * Writes the CA bundle into the MutatingWebhookConfiguration. Returns false on failure, in which case the webhook
      * still serves its certificate.
      */
-    private boolean publishCaBundle(MutatingWebhookConfiguration configuration, String authorities) {
-        String bundle = encodeBase64(authorities);
+    private boolean publishCaBundle(MutatingWebhookConfiguration configuration, String caBundlePem) {
+        String bundle = encodeBase64(caBundlePem);
         if (configuration.getWebhooks().stream()
                 .allMatch(webhook -> bundle.equals(webhook.getClientConfig().getCaBundle()))) {
             return true;
