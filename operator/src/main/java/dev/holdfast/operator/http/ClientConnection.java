@@ -90,9 +90,9 @@ final class ClientConnection extends LimitedConnection {
      * Whether the client has recently sent data faster than this process read it. If so, a request timeout is the
      * server's fault and not the client's.
      */
-    boolean hadReadBacklogWithin(Duration time) {
+    boolean hadReadBacklogWithin(Duration period) {
         return lastFullBufferReadNanos.isPresent()
-                && System.nanoTime() - lastFullBufferReadNanos.getAsLong() < time.toNanos();
+                && System.nanoTime() - lastFullBufferReadNanos.getAsLong() < period.toNanos();
     }
 
     @Override

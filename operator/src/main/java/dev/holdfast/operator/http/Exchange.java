@@ -72,11 +72,11 @@ public final class Exchange {
      * Appends a chunk to the body. The buffer grows only as bytes arrive, so that a client cannot reserve memory by
      * announcing a large Content-Length.
      */
-    private void append(Buffer part, int expected) {
+    private void append(Buffer part, int expectedBodyBytes) {
         int needed = bodyLength + part.length();
         boolean grows = needed > body.length;
         if (grows) {
-            body = Arrays.copyOf(body, Math.max(needed, Math.min(2 * body.length, expected)));
+            body = Arrays.copyOf(body, Math.max(needed, Math.min(2 * body.length, expectedBodyBytes)));
         }
         part.getBytes(body, bodyLength);
         bodyLength = needed;
