@@ -287,7 +287,7 @@ final class ReconcileLoops implements AutoCloseable {
      * cache, so it works on a standby too.
      */
     boolean hasPodsOnClusterRedis(String namespace, String lock) {
-        return lockReconciler.hasPodsOnClusterRedis(namespace, lock);
+        return lockReconciler.hasPodsAndAllUseClusterNodeSet(namespace, lock);
     }
 
     /**

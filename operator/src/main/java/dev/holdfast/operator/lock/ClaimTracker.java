@@ -127,9 +127,9 @@ final class ClaimTracker {
     /**
      * Stores the pods' current reports, and returns them without the claims that Redis has contradicted.
      *
-     * @param slots how many holders or shards the lock has
+     * @param slotCount how many holders or shards the lock has
      */
-    synchronized LockHolders storeReportsAndDropStaleClaims(LockHolders pods, Duration lease, int slots) {
+    synchronized LockHolders storeReportsAndDropStaleClaims(LockHolders pods, Duration leaseDuration, int slotCount) {
         Set<ReportedClaim> claims = pods.leases().stream()
                 // Skip unknown tokens (0) and out-of-range slots, because a pod can report any slot number.
                 .filter(heldLease -> heldLease.token() != 0 && heldLease.slot() < LockFile.MOST_SHARDS)
@@ -153,7 +153,7 @@ final class ClaimTracker {
                     || (before.containsKey(pod) && !before.get(pod).equals(reportsByPod.get(pod))));
         }
         int claimed = claims.stream().mapToInt(claim -> claim.slot + 1).max().orElse(0);
-        latestReports = new ReportSnapshot(lease, Math.max(slots, claimed), claims, Map.copyOf(reportsByPod));
+        latestReports = new ReportSnapshot(leaseDuration, Math.max(slotCount, claimed), claims, Map.copyOf(reportsByPod));
         return pods.withRedisCheckResults(
                 heldLease -> confirmedStaleClaims.contains(ReportedClaim.of(heldLease)),
                 unreportedHolders,
@@ -225,31 +225,31 @@ final class ClaimTracker {
      * Compares the pods' reports with the result of a Redis read that reached a quorum. Records new mismatches as
      * suspected, and confirms those that have outlasted their grace period.
      *
-     * @param before the leases that the pods reported when the read began
+     * @param reportsBeforeRead the leases that the pods reported when the read began
      * @return whether the confirmed stale claims, the unreported holders, or those of them that still renew have
      *     changed, so that the lock must be reconciled again
      */
-    synchronized boolean completeRedisRead(ReportSnapshot before, LockEntriesSnapshot.LockSlots stored, long now) {
+    synchronized boolean completeRedisRead(ReportSnapshot reportsBeforeRead, LockEntriesSnapshot.LockSlots slotsOnRedis, long now) {
         long began = lastReadStartNanos.orElseThrow();
         boolean hasChanged = false;
-        for (ReportedClaim claim : before.claims) {
-            if (!latestReports.claims.contains(claim) || !stored.hasTermEnded(claim.slot, claim.pod, claim.token)) {
+        for (ReportedClaim claim : reportsBeforeRead.claims) {
+            if (!latestReports.claims.contains(claim) || !slotsOnRedis.hasTermEnded(claim.slot, claim.pod, claim.token)) {
                 recheckAtNanosBySuspectedStaleClaim.remove(claim);
             } else if (recheckAtNanosBySuspectedStaleClaim.computeIfAbsent(
-                            claim, _ -> now + maxNanos(MIN_STALE_CLAIM_GRACE_PERIOD, before.leaseDuration))
+                            claim, _ -> now + maxNanos(MIN_STALE_CLAIM_GRACE_PERIOD, reportsBeforeRead.leaseDuration))
                     <= began) {
                 hasChanged |= confirmedStaleClaims.add(claim);
             }
         }
 
-        Map<String, Long> unreported = findUnreportedLeases(before, stored);
+        Map<String, Long> unreported = findUnreportedLeases(reportsBeforeRead, slotsOnRedis);
         Set<String> renewed = renewingUnreportedHolders();
         suspectedUnreportedLeasesByPod.keySet().retainAll(unreported.keySet());
         lastRenewalSeenNanosByPod.keySet().retainAll(unreported.keySet());
         hasChanged |= unreportedHolders.retainAll(unreported.keySet());
         // Wait at least half a lease duration. A live holder renews three times per lease duration, so the confirming
         // read will see a renewal.
-        long due = now + maxNanos(MIN_UNREPORTED_LEASE_GRACE_PERIOD, before.leaseDuration.dividedBy(2));
+        long due = now + maxNanos(MIN_UNREPORTED_LEASE_GRACE_PERIOD, reportsBeforeRead.leaseDuration.dividedBy(2));
         for (var pod : unreported.entrySet()) {
             UnreportedLease last =
                     suspectedUnreportedLeasesByPod.getOrDefault(pod.getKey(), new UnreportedLease(due, pod.getValue()));
@@ -268,14 +268,14 @@ final class ClaimTracker {
      * Finds the pods with a lease on Redis that they reported neither before the read nor since. Returns, by pod name,
      * the sum of those leases' sequence numbers, which changes with each renewal.
      */
-    private Map<String, Long> findUnreportedLeases(ReportSnapshot before, LockEntriesSnapshot.LockSlots stored) {
+    private Map<String, Long> findUnreportedLeases(ReportSnapshot reportsBeforeRead, LockEntriesSnapshot.LockSlots slotsOnRedis) {
         Map<String, String> podsByHolder = new HashMap<>();
-        before.reportsByPod.keySet().forEach(pod -> podsByHolder.put(nodeSet.holderName(pod), pod));
+        reportsBeforeRead.reportsByPod.keySet().forEach(pod -> podsByHolder.put(nodeSet.holderName(pod), pod));
         Map<String, Long> unreported = new HashMap<>();
-        for (int slot = 0; slot < before.slotCount; slot++) {
-            Optional<LockEntriesSnapshot.StoredLease> lease = stored.lease(slot);
+        for (int slot = 0; slot < reportsBeforeRead.slotCount; slot++) {
+            Optional<LockEntriesSnapshot.StoredLease> lease = slotsOnRedis.lease(slot);
             String pod = lease.map(it -> podsByHolder.get(it.holder())).orElse("");
-            PodReport report = before.reportsByPod.get(pod);
+            PodReport report = reportsBeforeRead.reportsByPod.get(pod);
             if (report != null
                     && report.equals(latestReports.reportsByPod.get(pod))
                     && !report.tokensBySlot.containsKey(slot)) {

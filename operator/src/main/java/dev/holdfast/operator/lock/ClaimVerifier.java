@@ -87,26 +87,26 @@ final class ClaimVerifier extends SimpleInboundEventSource<DistributedLock> {
      * Returns the snapshot of the pods without the reported leases that Redis has shown to have ended. Registers the
      * remaining leases to be checked against Redis in the background. Does not block.
      *
-     * @param slots how many holders or shards the lock has
+     * @param slotCount how many holders or shards the lock has
      */
     LockHolders dropStaleClaimsAndScheduleRedisCheck(
-            DistributedLock lock, Optional<NodeSetInUse> used, LockHolders pods, int slots) {
+            DistributedLock lock, Optional<NodeSetInUse> nodeSetInUse, LockHolders pods, int slotCount) {
         ResourceID id = ResourceID.fromResource(lock);
         LockHolders rest = applyRedisCheckResultsFromStatus(lock, pods);
-        if (used.isEmpty() || pods.livePods().isEmpty() || lock.getSpec().mode() == Mode.Mutex) {
+        if (nodeSetInUse.isEmpty() || pods.livePods().isEmpty() || lock.getSpec().mode() == Mode.Mutex) {
             trackersByLock.remove(id);
             return rest.withRedisCheckResults(_ -> false, Set.of(), Set.of());
         }
         ClaimTracker tracker = trackersByLock.get(id);
-        if (tracker == null || !tracker.nodeSet.equals(used.get())) {
+        if (tracker == null || !tracker.nodeSet.equals(nodeSetInUse.get())) {
             tracker = new ClaimTracker(
-                    used.get(),
+                    nodeSetInUse.get(),
                     DegradedCondition.podsListedAsNotReporting(lock),
                     rest.renewingUnreportedHolders(),
                     nanoClock.getAsLong());
         }
         LockHolders checked =
-                tracker.storeReportsAndDropStaleClaims(rest, lock.getSpec().leaseDuration(), slots);
+                tracker.storeReportsAndDropStaleClaims(rest, lock.getSpec().leaseDuration(), slotCount);
         trackersByLock.put(id, tracker);
         scheduler.start();
         return checked;

@@ -38,7 +38,7 @@ public final class EndpointSync {
      * The maximum number of locks that one call of {@link #syncEndpoints} syncs in parallel. It equals the number of
      * concurrent reconciliations, so that a sync needs no more memory than they do.
      */
-    private static final int BATCH_SIZE = 32;
+    private static final int MAX_LOCKS_PER_SYNC_BATCH = 32;
 
     private final Controller<DistributedLock> lockController;
     private final LockReconciler reconciler;
@@ -89,7 +89,7 @@ public final class EndpointSync {
                 .sorted(Comparator.comparing(
                                 (ChangedLock changedLock) -> failureCountsByLockUid.getOrDefault(changedLock.uid(), 0))
                         .thenComparing(changedLock -> !changedLock.hasHolderChanged))
-                .limit(BATCH_SIZE)
+                .limit(MAX_LOCKS_PER_SYNC_BATCH)
                 .toList();
         List<Future<Boolean>> results;
         try (ExecutorService threads = Executors.newThreadPerTaskExecutor(

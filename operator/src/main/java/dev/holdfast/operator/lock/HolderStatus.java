@@ -42,11 +42,11 @@ record HolderStatus(
     }
 
     @Override
-    public String formatHeldBy(List<Holder> everywhere) {
+    public String formatHeldBy(List<Holder> allHolders) {
         String named =
-                everywhere.stream().limit(MAX_LISTED_PODS).map(Holder::pod).collect(joining(","));
-        return everywhere.size() > MAX_LISTED_PODS
-                ? named + " and " + (everywhere.size() - MAX_LISTED_PODS) + " more"
+                allHolders.stream().limit(MAX_LISTED_PODS).map(Holder::pod).collect(joining(","));
+        return allHolders.size() > MAX_LISTED_PODS
+                ? named + " and " + (allHolders.size() - MAX_LISTED_PODS) + " more"
                 : named;
     }
 
@@ -69,7 +69,7 @@ record HolderStatus(
         preferredCondition.ifPresent(it -> it.addTo(conditions));
         degraded.ifPresent(it -> it.addTo(conditions));
         if (lock.getSpec().handOverTimeout() != null) {
-            HandOverTimeoutCondition.addTo(conditions, pods, "handOverTimeout");
+            HandOverTimeoutAppliedCondition.addTo(conditions, pods, "handOverTimeout");
         }
     }
 

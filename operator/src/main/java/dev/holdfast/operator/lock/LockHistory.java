@@ -23,8 +23,8 @@ final class LockHistory {
     private final List<Holder> previousHolders;
     private final TermEndReasons endReasons;
 
-    private LockHistory(List<Turn> before, List<Holder> previousHolders, TermEndReasons endReasons) {
-        this.terms = new ArrayList<>(before);
+    private LockHistory(List<Turn> previousTerms, List<Holder> previousHolders, TermEndReasons endReasons) {
+        this.terms = new ArrayList<>(previousTerms);
         this.previousHolders = previousHolders;
         this.endReasons = endReasons;
     }
@@ -32,14 +32,14 @@ final class LockHistory {
     /**
      * Computes the history for the next status.
      *
-     * @param before the history in the previous status
+     * @param previousTerms the history in the previous status
      * @param previousHolders the holders in the previous status
      * @param holders the current holders
      */
     static List<Turn> nextHistory(
-            List<Turn> before, List<Holder> previousHolders, List<Holder> holders, TermEndReasons endReasons) {
-        LockHistory history = new LockHistory(before, previousHolders, endReasons);
-        if (before.isEmpty()) {
+            List<Turn> previousTerms, List<Holder> previousHolders, List<Holder> holders, TermEndReasons endReasons) {
+        LockHistory history = new LockHistory(previousTerms, previousHolders, endReasons);
+        if (previousTerms.isEmpty()) {
             history.recordTermStarts(previousHolders); // An older operator writes holders, but no history.
         }
         history.recordTermStarts(holders);
@@ -53,15 +53,15 @@ final class LockHistory {
      * Leases are compared by token, because a sidecar that resumes a lease reports a new time but the same token. The
      * first two arguments are the history and the holders of the previous status.
      */
-    static List<Holder> newlyAcquiredHolders(List<Turn> before, List<Holder> previousHolders, List<Holder> holders) {
+    static List<Holder> newlyAcquiredHolders(List<Turn> previousTerms, List<Holder> previousHolders, List<Holder> holders) {
         return holders.stream()
                 .filter(current -> previousHolders.stream().noneMatch(old -> isTermOf(current, runningTerm(old, ""))))
-                .filter(current -> !isRecorded(current, before))
+                .filter(current -> !isLeaseInHistory(current, previousTerms))
                 .toList();
     }
 
     /** Whether the history has a term for this holder's lease. The token 0 means unknown, and never matches. */
-    private static boolean isRecorded(Holder holder, List<Turn> terms) {
+    private static boolean isLeaseInHistory(Holder holder, List<Turn> terms) {
         return holder.fencingToken() != 0 && terms.stream().anyMatch(term -> isTermOf(holder, term));
     }
 
@@ -81,7 +81,7 @@ final class LockHistory {
             terms.set(last, runningTerm(holder, terms.get(last).since()));
             return;
         }
-        if (isRecorded(holder, terms)) {
+        if (isLeaseInHistory(holder, terms)) {
             return; // The stale condition of a former holder, visible now that its successor is gone.
         }
         Instant since = endReasons.parseTimeOrNow(holder.since());

@@ -210,7 +210,7 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
      * Whether a lock of this name has pods, and the webhook assigned the cluster's Redis to all of them. The lock need
      * not exist. Reads only the cache, so it returns false until the cache has synced. Thread-safe.
      */
-    public boolean hasPodsOnClusterRedis(String namespace, String lock) {
+    public boolean hasPodsAndAllUseClusterNodeSet(String namespace, String lock) {
         List<Pod> living =
                 LockHolders.of(lock, eventSources.podsOf(namespace, lock)).livePods();
         String note = lock + '=' + PodContract.CLUSTER_NODE_SET;

@@ -225,7 +225,7 @@ final class LockReconciliation {
                     PauseController.PauseStatus.NOT_PAUSED,
                     preferred,
                     degradedCondition(succession, crossClusterStatus));
-            dependencies.statusWriter.writeHolders(lock, holders, crossClusterStatus, status);
+            dependencies.statusWriter.writeHolderStatusOnly(lock, holders, crossClusterStatus, status);
         } else if (shards != null) {
             LockHolders owners =
                     checkClaimsAgainstRedis(ShardClaims.of(lock, shards, cachedPods()), shards, unknown, nodeSetCache);
@@ -233,7 +233,7 @@ final class LockReconciliation {
                     unknown, shards, Optional.empty(), lock.getSpec().leaseDuration());
             CrossClusterStatus crossClusterStatus =
                     CrossClusterStatus.of(lock, Optional.empty(), Optional.empty(), owners, Optional.empty());
-            dependencies.statusWriter.writeHolders(
+            dependencies.statusWriter.writeHolderStatusOnly(
                     lock,
                     owners,
                     crossClusterStatus,
@@ -277,7 +277,7 @@ final class LockReconciliation {
         LockLayout lockLayout = dependencies.shardMigration.decideLayout(
                 lock,
                 currentLockFile,
-                configurationSecret.flatMap(LockResources::recordedMaxLeaseDuration),
+                configurationSecret.flatMap(LockResources::recordedMaxHeldLeaseDuration),
                 nodes,
                 pods);
         lockLayout.requeueDelay().ifPresent(requeueDelays::add);
@@ -362,7 +362,7 @@ final class LockReconciliation {
         LockHolders holders = succession.pods();
         errors.runOrThrowIfTransient("Pod", () -> requestHandover(succession));
         pause.ifPresent(it -> errors.runOrThrowIfTransient(
-                "Pod", () -> dependencies.pauseController.requestHandovers(lock, it, holders)));
+                "Pod", () -> dependencies.pauseController.requestHandoversAndWithdrawExpiredClaims(lock, it, holders)));
         dependencies.handoverRequester.requeueDelay(succession).ifPresent(requeueDelays::add);
         // A user's request for a hand-over to another cluster is acted on only after the status has recorded it, so
         // reconcile again soon.

@@ -124,7 +124,7 @@ final class LockResources {
      * Returns the longest lease duration that a pod may still hold, as recorded in an annotation of this Secret. Empty
      * if it is absent or invalid.
      */
-    static Optional<Duration> recordedMaxLeaseDuration(Secret secret) {
+    static Optional<Duration> recordedMaxHeldLeaseDuration(Secret secret) {
         return Optional.ofNullable(secret.getMetadata().getAnnotations().get(MAX_HELD_LEASE_DURATION_ANNOTATION))
                 .flatMap(DurationText::ofResource)
                 .filter(lease -> lease.compareTo(DistributedLockSpec.LONGEST_LEASE) <= 0);

@@ -99,7 +99,7 @@ final class LockStatusWriter {
      * Updates only the holder information in the status, and keeps the readiness conditions. Writes nothing if the lock
      * is paused or its spec has changed, because that needs a full reconciliation.
      */
-    void writeHolders(
+    void writeHolderStatusOnly(
             DistributedLock lock,
             LockHolders pods,
             CrossClusterStatus crossClusterStatus,
@@ -214,8 +214,8 @@ final class LockStatusWriter {
                 status.shards());
     }
 
-    private static List<Holder> withRemoteHolder(List<Holder> here, Optional<Holder> holder) {
-        return Stream.concat(here.stream(), holder.flatMap(CrossClusterStatus::withClusterQualifiedName).stream())
+    private static List<Holder> withRemoteHolder(List<Holder> localHolders, Optional<Holder> holder) {
+        return Stream.concat(localHolders.stream(), holder.flatMap(CrossClusterStatus::withClusterQualifiedName).stream())
                 .toList();
     }
 
@@ -261,7 +261,7 @@ final class LockStatusWriter {
             NodeSetResolution nodes,
             LockHolders lockHolders,
             Optional<NodeSetResolution.Waiting> notReadyReason,
-            String advice,
+            String readyMessageSuffix,
             String restartAdvice,
             Conditions conditions) {
         switch (nodes) {
@@ -271,7 +271,7 @@ final class LockStatusWriter {
             when !quorum ->
                 conditions.set("Ready", false, "NoQuorum", summary).set("NodeSetReady", false, "NoQuorum", summary);
             case NodeSetResolution.Ready(var fileNodes, var _, var summary) -> {
-                if (areAllSidecarsWithoutQuorum(lockHolders)) {
+                if (haveAllSidecarsLackedQuorumForGracePeriod(lockHolders)) {
                     conditions.set(
                             "Ready",
                             false,
@@ -284,14 +284,14 @@ final class LockStatusWriter {
                             notReadyReason.get().reason(),
                             notReadyReason.get().message());
                 } else {
-                    conditions.set("Ready", true, "Ready", summary + advice + restartAdvice);
+                    conditions.set("Ready", true, "Ready", summary + readyMessageSuffix + restartAdvice);
                 }
                 conditions.set("NodeSetReady", true, "QuorumAvailable", summary);
             }
         }
     }
 
-    private boolean areAllSidecarsWithoutQuorum(LockHolders lockHolders) {
+    private boolean haveAllSidecarsLackedQuorumForGracePeriod(LockHolders lockHolders) {
         return lockHolders
                 .withoutQuorumSince()
                 .filter(since -> !since.plus(NO_QUORUM_GRACE_PERIOD).isAfter(wallClock.instant()))

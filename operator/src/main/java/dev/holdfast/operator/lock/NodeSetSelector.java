@@ -123,16 +123,16 @@ final class NodeSetSelector {
      * {@link ClusterLockReporter} on that set will include the lock.
      */
     Optional<NodeSetResolution.Waiting> checkForMissingSharedSetReference(
-            DistributedLock lock, boolean isNew, ResourceCache<RedisNodeSet> known) {
+            DistributedLock lock, boolean isNewLock, ResourceCache<RedisNodeSet> nodeSetCache) {
         String namespace = lock.getMetadata().getNamespace();
-        List<RedisNodeSet> sets = isNew
+        List<RedisNodeSet> sets = isNewLock
                         && SharingRules.hasNoExplicitNodeSet(lock)
                         && !nodeSetSettings.clusterName().isEmpty()
                 ? client.resources(RedisNodeSet.class)
                         .inNamespace(namespace)
                         .list()
                         .getItems()
-                : known.list(namespace, _ -> true).toList();
+                : nodeSetCache.list(namespace, _ -> true).toList();
         return SharingRules.checkForMissingSharedSetReference(
                 lock,
                 sets,

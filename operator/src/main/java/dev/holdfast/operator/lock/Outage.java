@@ -32,10 +32,10 @@ record Outage(DegradedCondition condition, Duration gracePeriod) {
      * The grace period for an outage that a hand-over may resolve. An unready holder keeps the lock for 15 s (see
      * {@code UnreadyPolicy}), and its hand-over takes up to 10 s more.
      */
-    private static final Duration HAND_OVER_GRACE_PERIOD = Duration.ofSeconds(30);
+    private static final Duration OUTAGE_GRACE_PERIOD_FOR_HAND_OVER = Duration.ofSeconds(30);
 
     /** The grace period for a pod that is starting. The kubectl plugin uses the same value. */
-    private static final Duration STARTUP_GRACE_PERIOD = Duration.ofMinutes(1);
+    private static final Duration OUTAGE_GRACE_PERIOD_FOR_STARTUP = Duration.ofMinutes(1);
 
     private static final String REASON_HOLDER_NOT_READY = "HolderNotReady";
     private static final String REASON_TARGET_PORT_MISSING = "TargetPortMissing";
@@ -101,16 +101,16 @@ record Outage(DegradedCondition condition, Duration gracePeriod) {
     private static Duration startupTimeout(DistributedLockSpec spec) {
         return Optional.ofNullable(spec.appHealth())
                 .map(DistributedLockSpec.AppHealth::startupTimeout)
-                .filter(timeout -> timeout.compareTo(STARTUP_GRACE_PERIOD) > 0)
-                .orElse(STARTUP_GRACE_PERIOD);
+                .filter(timeout -> timeout.compareTo(OUTAGE_GRACE_PERIOD_FOR_STARTUP) > 0)
+                .orElse(OUTAGE_GRACE_PERIOD_FOR_STARTUP);
     }
 
     private static Outage holderNotReadyOutage(
             DistributedLockSpec spec, LockHolders pods, Function<HeldLease, Optional<String>> whyHolderStays) {
         HeldLease heldLease = pods.leases().getFirst();
         Duration gracePeriod = pods.holderPods().stream().anyMatch(LockHolders::wasNeverReady)
-                ? STARTUP_GRACE_PERIOD
-                : HAND_OVER_GRACE_PERIOD;
+                ? OUTAGE_GRACE_PERIOD_FOR_STARTUP
+                : OUTAGE_GRACE_PERIOD_FOR_HAND_OVER;
         return new Outage(
                 DegradedCondition.ofHolder(
                         REASON_HOLDER_NOT_READY,
@@ -155,7 +155,7 @@ record Outage(DegradedCondition condition, Duration gracePeriod) {
                         "none of its containers has a port named "
                                 + Objects.requireNonNull(port.targetPort()).getStrVal() + ", so port " + port.port()
                                 + " of the Service leads nowhere; name the container's port, or correct targetPort"))
-                .map(condition -> new Outage(condition, HAND_OVER_GRACE_PERIOD));
+                .map(condition -> new Outage(condition, OUTAGE_GRACE_PERIOD_FOR_HAND_OVER));
     }
 
     /**
@@ -175,7 +175,7 @@ record Outage(DegradedCondition condition, Duration gracePeriod) {
                         + pod.getMetadata().getName() + ' '
                         + whyCannotAcquire(pods.lockName(), pod).orElseThrow())
                 .map(message ->
-                        new Outage(new DegradedCondition(REASON_NO_HEALTHY_POD, message), STARTUP_GRACE_PERIOD));
+                        new Outage(new DegradedCondition(REASON_NO_HEALTHY_POD, message), OUTAGE_GRACE_PERIOD_FOR_STARTUP));
     }
 
     /**
@@ -213,7 +213,7 @@ record Outage(DegradedCondition condition, Duration gracePeriod) {
                         pods.holderPods().getFirst(),
                         "its application has never asked for it, while a worker waits in pod " + waiting
                                 + "; read the holder's log, then hand the lock over or delete the holder"))
-                .map(condition -> new Outage(condition, STARTUP_GRACE_PERIOD));
+                .map(condition -> new Outage(condition, OUTAGE_GRACE_PERIOD_FOR_STARTUP));
     }
 
     /** The pod's condition of this type, if it is false. */

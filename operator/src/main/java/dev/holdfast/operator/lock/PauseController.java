@@ -190,11 +190,11 @@ final class PauseController {
     private static boolean mayAnyHolderReleaseLockSoon(List<ActiveLease> leases, LockHolders pods) {
         return leases.stream()
                 .anyMatch(lease -> !lease.isRenewalBlocked()
-                        && (!wouldKeepRunningWithoutLock(lease.pod(), pods) || isAnyCampaigning(pods)));
+                        && (!wouldKeepRunningWithoutLock(lease.pod(), pods) || isAnyPodCampaigning(pods)));
     }
 
     /** Requests that the holders hand over, and corrects the conditions of pods whose leases have certainly expired. */
-    void requestHandovers(DistributedLock lock, PauseState pauseState, LockHolders pods) {
+    void requestHandoversAndWithdrawExpiredClaims(DistributedLock lock, PauseState pauseState, LockHolders pods) {
         Map<String, Long> tokens = new HashMap<>();
         pauseState.leases().forEach(lease -> tokens.put(lease.pod(), lease.token()));
         PauseProgress pauseProgress = pausesByLockUid.get(uid(lock));
@@ -206,7 +206,7 @@ final class PauseController {
                     // Without a quorum there is no pause marker, and older sidecars would pass the lock around forever.
                     // So send one request per pod, and only if no pod campaigns.
                     || (pauseProgress != null
-                            && !isAnyCampaigning(pods)
+                            && !isAnyPodCampaigning(pods)
                             && pauseProgress.podsAskedToHandOverWithoutQuorum.add(name))) {
                 tokens.put(name, heldLease.token());
             }
@@ -297,7 +297,7 @@ final class PauseController {
             Optional<SharedLock> sharedLock) {
         boolean mayHaveStrayMarker = sharedLock
                 .map(SharedLock::hasOwnOrOrphanedPauseMarker)
-                .orElseGet(() -> pods.leases().isEmpty() && isAnyCampaigning(pods));
+                .orElseGet(() -> pods.leases().isEmpty() && isAnyPodCampaigning(pods));
         if ((!statusRecordsPauseMarker(lock) && !mayHaveStrayMarker)
                 || set.isEmpty()
                 || !(nodes instanceof NodeSetResolution.Ready ready)) {
@@ -352,7 +352,7 @@ final class PauseController {
                 .isPresent();
     }
 
-    private static boolean isAnyCampaigning(LockHolders pods) {
+    private static boolean isAnyPodCampaigning(LockHolders pods) {
         return pods.livePods().stream().anyMatch(pods::isCampaigning);
     }
 

@@ -115,12 +115,12 @@ final class ShardMigration {
      * Decides which Redis nodes and which shard count the lock's configuration may contain now.
      *
      * @param configuration the configuration that the sidecars read last; empty if there was none, or if it was deleted
-     * @param recorded the longest lease duration that a pod may still hold, as stored with that configuration
+     * @param recordedMaxHeldLeaseDuration the longest lease duration that a pod may still hold, as stored with that configuration
      */
     LockLayout decideLayout(
             DistributedLock lock,
             Optional<String> configuration,
-            Optional<Duration> recorded,
+            Optional<Duration> recordedMaxHeldLeaseDuration,
             NodeSetResolution nodes,
             LockHolders pods) {
         boolean isSharded = lock.getSpec().mode() == Mode.Shards;
@@ -153,7 +153,7 @@ final class ShardMigration {
         Duration longest = Collections.max(List.of(
                 lease,
                 file.flatMap(LockFile::leaseIn).orElse(lease),
-                recorded.orElseGet(() -> isSharded && mayHeldLeaseDurationsDifferFromSpec(lock, file, pods)
+                recordedMaxHeldLeaseDuration.orElseGet(() -> isSharded && mayHeldLeaseDurationsDifferFromSpec(lock, file, pods)
                         ? maxLeaseDuration(file, nodes)
                         : lease)));
         if (used == wanted) {
@@ -214,7 +214,7 @@ final class ShardMigration {
      * Infers the shard count that the pods use after their configuration was deleted, alone or together with the lock.
      * Falls back on the desired count.
      */
-    private static int inferShardCountInUse(DistributedLock lock, int wanted, LockHolders pods) {
+    private static int inferShardCountInUse(DistributedLock lock, int desiredShardCount, LockHolders pods) {
         Optional<Integer> shown = Optional.ofNullable(lock.getStatus())
                 .map(DistributedLockStatus::shards)
                 .filter(_ -> pods.livePods().stream().anyMatch(LockHolders::hasSidecarEverRun));
@@ -224,7 +224,7 @@ final class ShardMigration {
         return Stream.concat(Stream.concat(reportedShardCounts(pods), shown.stream()), noted)
                 .filter(count -> count >= 2 && count <= LockFile.MOST_SHARDS)
                 .findFirst()
-                .orElse(wanted);
+                .orElse(desiredShardCount);
     }
 
     private static Stream<Integer> reportedShardCounts(LockHolders pods) {
@@ -281,11 +281,11 @@ final class ShardMigration {
      * Whether all old pods are gone and their leases have expired. The elapsed timer is kept until the configuration
      * contains the change, so that a failed write does not restart the wait.
      */
-    private boolean haveOldLeasesExpired(DistributedLock lock, List<Pod> old, Duration lease) {
-        if (!old.isEmpty()) {
+    private boolean haveOldLeasesExpired(DistributedLock lock, List<Pod> oldPods, Duration leaseDuration) {
+        if (!oldPods.isEmpty()) {
             leaseExpiryWaits.reset(lock.getMetadata().getUid());
         }
-        return old.isEmpty() && leaseExpiryWaits.hasElapsed(lock.getMetadata().getUid(), lease);
+        return oldPods.isEmpty() && leaseExpiryWaits.hasElapsed(lock.getMetadata().getUid(), leaseDuration);
     }
 
     /**
@@ -306,10 +306,10 @@ final class ShardMigration {
                                 + formatPodNames(strays) + "; delete them"));
     }
 
-    private static String shardCountChangeMessage(int used, int wanted, List<Pod> remainingPods, Duration lease) {
+    private static String shardCountChangeMessage(int currentShardCount, int desiredShardCount, List<Pod> remainingPods, Duration lease) {
         return remainingPods.isEmpty()
-                ? "the lock gets " + wanted + " shards" + leaseExpirySuffix(lease) + "; scale up when it is Ready"
-                : "the lock keeps " + used + " shards until the sidecars of these pods are ready for " + wanted + ": "
+                ? "the lock gets " + desiredShardCount + " shards" + leaseExpirySuffix(lease) + "; scale up when it is Ready"
+                : "the lock keeps " + currentShardCount + " shards until the sidecars of these pods are ready for " + desiredShardCount + ": "
                         + formatPodNames(remainingPods)
                         + "; if that lasts, they are cut off or of an older version, so upgrade or restart them";
     }

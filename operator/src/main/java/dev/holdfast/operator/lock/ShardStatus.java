@@ -86,7 +86,7 @@ record ShardStatus(DistributedLock lock, LockHolders pods, LockLayout layout, Pa
         setHeldCondition(conditions);
         degraded().ifPresent(it -> it.addTo(conditions));
         if (lock.getSpec().shardHandOverTimeout() != null) {
-            HandOverTimeoutCondition.addTo(conditions, pods, "shardHandOverTimeout");
+            HandOverTimeoutAppliedCondition.addTo(conditions, pods, "shardHandOverTimeout");
         }
     }
 

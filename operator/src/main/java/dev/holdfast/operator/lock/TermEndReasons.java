@@ -94,9 +94,9 @@ record TermEndReasons(DistributedLockSpec spec, LockHolders pods, Instant now) {
      * Returns the term with its end time and reason filled in.
      *
      * @param holder the term's holder in the previous status
-     * @param next when the next term of the slot began
+     * @param nextTermStart when the next term of the slot began
      */
-    Turn endTerm(Turn term, Optional<Holder> holder, Optional<Instant> next) {
+    Turn endTerm(Turn term, Optional<Holder> holder, Optional<Instant> nextTermStart) {
         Optional<Pod> pod = pods.pod(term.pod())
                 .filter(it -> holder.isEmpty()
                         || Objects.equals(holder.get().uid(), it.getMetadata().getUid()));
@@ -104,7 +104,7 @@ record TermEndReasons(DistributedLockSpec spec, LockHolders pods, Instant now) {
         Instant noticed = pod.flatMap(this::notHeldConditionSetBySidecar)
                 .map(report -> parseTimeOrNow(report.getLastTransitionTime()))
                 .orElseGet(() -> parseTimeOrNow(null));
-        Instant end = next.filter(noticed::isAfter).orElse(noticed);
+        Instant end = nextTermStart.filter(noticed::isAfter).orElse(noticed);
         Instant until = end.isBefore(since) ? since : end;
         if (holder.filter(it -> it.uid() == null).isPresent()) {
             return new EndReason("Unknown", "the lock's history in that cluster says why").applyTo(term, until);

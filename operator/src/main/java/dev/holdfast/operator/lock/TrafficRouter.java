@@ -117,19 +117,19 @@ final class TrafficRouter {
      * pod stays marked for now, because all pods were recently unreachable at once.
      */
     private synchronized boolean syncUnreachableMarks(
-            String uid, Optional<UnreachableMarker> given, Routing routing, int livePodCount) {
+            String lockUid, Optional<UnreachableMarker> newMarker, Routing routing, int livePodCount) {
         long now = nanoClock.getAsLong();
-        if (given.isPresent() && !unreachableMarksByLockUid.containsKey(uid)) {
+        if (newMarker.isPresent() && !unreachableMarksByLockUid.containsKey(lockUid)) {
             unreachableMarksByLockUid
                     .values()
                     .removeIf(marks -> now - marks.writtenAtNanos > UNREACHABLE_MARK_TTL.toNanos());
-            unreachableMarksByLockUid.put(uid, new UnreachableMarks(given.get(), Set.of(), now, now));
+            unreachableMarksByLockUid.put(lockUid, new UnreachableMarks(newMarker.get(), Set.of(), now, now));
         }
-        UnreachableMarks last = unreachableMarksByLockUid.get(uid);
+        UnreachableMarks last = unreachableMarksByLockUid.get(lockUid);
         if (last == null) {
             return false;
         }
-        UnreachableMarker marker = given.orElse(last.marker);
+        UnreachableMarker marker = newMarker.orElse(last.marker);
         List<Pod> unreachable = routing.unreachablePods();
         long retainMarksUntilNanos = livePodCount > 1 && unreachable.size() == livePodCount
                 ? now + UNREACHABLE_MARK_RETENTION_AFTER_OUTAGE.toNanos()
@@ -149,7 +149,7 @@ final class TrafficRouter {
         if (!last.pods.equals(pods) || now - last.writtenAtNanos >= RECHECK_INTERVAL.toNanos()) {
             last.pods.stream().filter(pod -> !pods.contains(pod)).forEach(pod -> marker.mark(pod, Duration.ZERO));
             pods.forEach(pod -> marker.mark(pod, UNREACHABLE_MARK_TTL));
-            unreachableMarksByLockUid.put(uid, new UnreachableMarks(marker, pods, now, retainMarksUntilNanos));
+            unreachableMarksByLockUid.put(lockUid, new UnreachableMarks(marker, pods, now, retainMarksUntilNanos));
         }
         return pods.size() > unreachable.size();
     }

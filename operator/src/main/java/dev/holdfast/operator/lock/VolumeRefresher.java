@@ -38,7 +38,7 @@ record VolumeRefresher(PodPatches patches, Clock wallClock) {
      * The maximum number of pods that are annotated at a time. The others follow once these have the change, or get it
      * from the kubelet's periodic sync within a minute.
      */
-    private static final int BATCH_SIZE = 20;
+    private static final int MAX_PODS_PER_REFRESH_BATCH = 20;
 
     /**
      * The format of the annotation: the lock's generation, the number of the attempt, and its time in epoch seconds.
@@ -83,7 +83,7 @@ record VolumeRefresher(PodPatches patches, Clock wallClock) {
         List<Pod> behind = pods.livePods().stream()
                 .filter(isBehind.or(pod -> mayBePausedWithoutReportingIt(pods, pod)))
                 .sorted(Comparator.comparing(pod -> pod.getMetadata().getName()))
-                .limit(BATCH_SIZE)
+                .limit(MAX_PODS_PER_REFRESH_BATCH)
                 .toList();
         boolean isAnyLeft = false;
         for (Pod pod : behind) {

@@ -107,7 +107,7 @@ class OutageTest {
     void theSidecarsThatIgnoreHandOverTimeoutAreNamed(String pods, String status, String words) {
         Conditions conditions = new Conditions(List.of(), 1, Clock.systemUTC());
 
-        HandOverTimeoutCondition.addTo(conditions, pods(pods), "handOverTimeout");
+        HandOverTimeoutAppliedCondition.addTo(conditions, pods(pods), "handOverTimeout");
 
         assertThat(conditions.list().getFirst().getStatus()).isEqualTo(status);
         assertThat(conditions.list().getFirst().getMessage()).contains(words);

@@ -9,11 +9,11 @@ import java.util.List;
  * The condition {@code HandOverTimeoutApplied} of a lock with {@code handOverTimeout} or {@code shardHandOverTimeout}.
  * It names the pods whose sidecars have not confirmed that they apply the setting.
  */
-final class HandOverTimeoutCondition {
+final class HandOverTimeoutAppliedCondition {
 
     private static final String TYPE = "HandOverTimeoutApplied";
 
-    private HandOverTimeoutCondition() {}
+    private HandOverTimeoutAppliedCondition() {}
 
     /**
      * Adds the condition. Only pods that hold the lock or campaign are checked, because only their sidecars report
