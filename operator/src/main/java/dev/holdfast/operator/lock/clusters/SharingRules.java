@@ -94,8 +94,8 @@ public final class SharingRules {
      * has told the other clusters so, in a report on the set (rule 3 of this class).
      */
     public static Optional<Waiting> checkOtherClustersKnowLockUsesOtherNodes(
-            RedisNodeSet set, Optional<String> published) {
-        return published
+            RedisNodeSet set, Optional<String> publishedReport) {
+        return publishedReport
                         .map(ClusterLockReport::parse)
                         .filter(ClusterLockReport.OnOtherNodes.class::isInstance)
                         .isPresent()
@@ -123,10 +123,10 @@ public final class SharingRules {
      * migration.
      */
     public static NodeSetResolution blockIfSharedSetReferenceIsMissing(
-            NodeSetResolution nodes, Optional<Waiting> notNamed, Optional<String> configuration) {
+            NodeSetResolution nodes, Optional<Waiting> missingReferenceReason, Optional<String> configuration) {
         boolean waitsToMove =
                 nodes instanceof Waiting waiting && waiting.reason().equals(Waiting.NODE_SET_REPLACED);
-        return notNamed.isPresent() && configuration.isEmpty() && !waitsToMove ? notNamed.get() : nodes;
+        return missingReferenceReason.isPresent() && configuration.isEmpty() && !waitsToMove ? missingReferenceReason.get() : nodes;
     }
 
     /**
