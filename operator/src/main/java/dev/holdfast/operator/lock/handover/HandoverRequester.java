@@ -95,7 +95,7 @@ public final class HandoverRequester {
      */
     Optional<Succession> replanWithLiveReads(DistributedLock lock, Succession cached) {
         if (cached.dueHandovers().stream()
-                .allMatch(it -> isAlreadyRequested(cached, it) && !RolloutHolderEvictor.mayNeedEviction(cached, it))) {
+                .allMatch(it -> isAlreadyRequested(cached, it) && !RolloutHolderEvictor.mayNeedToEvictHolder(cached, it))) {
             return Optional.empty();
         }
         Function<Pod, CordonState> confirmedCordons = pod -> Optional.of(cordonLookup.apply(pod))
@@ -142,7 +142,7 @@ public final class HandoverRequester {
 
     private static boolean isAlreadyRequested(Succession succession, PlannedHandover plannedHandover) {
         return succession
-                .pendingRequest(plannedHandover.heldLease())
+                .pendingHandoverRequest(plannedHandover.heldLease())
                 .equals(Optional.of(plannedHandover.resignRequest()));
     }
 
@@ -153,7 +153,7 @@ public final class HandoverRequester {
                 .map(heldLease -> succession.heldSince(heldLease).plus(Succession.STABILIZATION_PERIOD));
         Optional<Instant> message = PreferredCondition.of(succession).flatMap(PreferredCondition::nextChangeAt);
         Optional<Instant> eviction = succession.dueHandovers().stream()
-                .filter(plannedHandover -> RolloutHolderEvictor.mayNeedEviction(succession, plannedHandover))
+                .filter(plannedHandover -> RolloutHolderEvictor.mayNeedToEvictHolder(succession, plannedHandover))
                 .findAny()
                 .map(_ -> succession.now().plus(RolloutHolderEvictor.POLL_INTERVAL));
         return Stream.concat(
@@ -170,7 +170,7 @@ public final class HandoverRequester {
         HeldLease heldLease = plannedHandover.heldLease();
         ResignRequest request = plannedHandover.resignRequest();
         if (isAlreadyRequested(succession, plannedHandover)) {
-            if (RolloutHolderEvictor.mayNeedEviction(succession, plannedHandover)) {
+            if (RolloutHolderEvictor.mayNeedToEvictHolder(succession, plannedHandover)) {
                 evictor.evictIfOverdue(lock, heldLease);
             }
             return;

@@ -60,7 +60,7 @@ public record PreferredCondition(String reason, String message, Optional<Instant
         Optional<String> successor = succession.dueHandovers().stream()
                 .map(plannedHandover -> plannedHandover.successor().name())
                 .findFirst()
-                .or(() -> succession.pendingRequest(heldLease).map(ResignRequest::successor));
+                .or(() -> succession.pendingHandoverRequest(heldLease).map(ResignRequest::successor));
         List<RankedPod> better = succession.rankedPods().stream()
                 .filter(pod -> pod.preferenceRank() < holder.preferenceRank())
                 .toList();
@@ -107,7 +107,7 @@ public record PreferredCondition(String reason, String message, Optional<Instant
                     "HolderCannotMove",
                     pod.name() + " is better, but " + holder.name() + " keeps the lock: " + whyHarmful.get());
         }
-        Optional<Instant> again = succession.backoffEnd(pod, PREFERENCE).filter(succession.now()::isBefore);
+        Optional<Instant> again = succession.podFailureBackoffEnd(pod, PREFERENCE).filter(succession.now()::isBefore);
         if (again.isPresent()) {
             return new PreferredCondition(
                     REASON_BETTER_POD_NOT_READY,

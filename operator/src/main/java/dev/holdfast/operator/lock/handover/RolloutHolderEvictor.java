@@ -31,7 +31,7 @@ record RolloutHolderEvictor(KubernetesClient client, EventRecorder events, Lease
      * happens when a pod cannot create its containers. Such a broken successor must not cause the eviction of one
      * working pod after another.
      */
-    static boolean mayNeedEviction(Succession succession, PlannedHandover plannedHandover) {
+    static boolean mayNeedToEvictHolder(Succession succession, PlannedHandover plannedHandover) {
         return plannedHandover.cause() == HandoverCause.ROLLOUT
                 && succession.holder(plannedHandover.heldLease()).startsWhenHeld()
                 && !LockHolders.hasRestartedSidecar(plannedHandover.successor().pod());

@@ -70,7 +70,7 @@ final class RolloutPolicy implements HandoverPolicy {
      *
      * <p>Earlier hand-over requests for other causes do not exclude a pod. They stay on pods that keep running, and may
      * name an earlier StatefulSet pod of the same name. A request is also ignored if the pod has since held the lock
-     * and lost it for being unready. Such a pod only waits for its {@link Succession#backoffEnd}, so that the rollout
+     * and lost it for being unready. Such a pod only waits for its {@link Succession#podFailureBackoffEnd}, so that the rollout
      * can finish.
      */
     @Override

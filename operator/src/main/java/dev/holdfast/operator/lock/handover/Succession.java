@@ -118,7 +118,7 @@ public record Succession(
         List<PlannedHandover> handovers = new ArrayList<>();
         Map<Integer, String> successorBySlot = new HashMap<>();
         pods.leases()
-                .forEach(heldLease -> pendingRequest(heldLease)
+                .forEach(heldLease -> pendingHandoverRequest(heldLease)
                         .ifPresent(request -> successorBySlot.put(heldLease.slot(), request.successor())));
         for (HeldLease heldLease : leasesEligibleForHandover()) {
             Predicate<RankedPod> isAvailableAsSuccessor =
@@ -160,7 +160,7 @@ public record Succession(
      */
     private Optional<PlannedHandover> replaceFailedSuccessor(
             HeldLease heldLease, Predicate<RankedPod> isAvailableAsSuccessor) {
-        Optional<RankedPod> failed = pendingRequest(heldLease)
+        Optional<RankedPod> failed = pendingHandoverRequest(heldLease)
                 .filter(request -> PlannedHandover.isFromOperator(pods.lockName(), heldLease.pod(), request))
                 .flatMap(request -> rankedPods.stream()
                         .filter(pod -> pod.name().equals(request.successor()))
@@ -171,7 +171,7 @@ public record Succession(
             RankedPod successor = rankedPods.stream()
                     .filter(pod -> isAvailableAsSuccessor.test(pod)
                             && pod.whyCannotTakeOver(pods).isEmpty())
-                    .filter(pod -> backoffEnd(pod, cause).filter(now::isBefore).isEmpty())
+                    .filter(pod -> podFailureBackoffEnd(pod, cause).filter(now::isBefore).isEmpty())
                     .findFirst()
                     .orElseGet(() -> holder(heldLease));
             return new PlannedHandover(heldLease, successor, cause, failed);
@@ -236,7 +236,7 @@ public record Succession(
             return Stream.empty();
         }
         Stream<HandoverCause> all = Stream.of(HandoverCause.values());
-        return pendingRequest(heldLease).isPresent()
+        return pendingHandoverRequest(heldLease).isPresent()
                         || holder(heldLease).whyLosingLockWouldBeHarmful().isPresent()
                 ? all.filter(isMandatory)
                 : all;
@@ -260,7 +260,7 @@ public record Succession(
     Instant earliestHandoverTime(HeldLease heldLease, RankedPod pod, HandoverCause cause) {
         HandoverPolicy policy = HandoverPolicy.of(cause);
         List<Instant> waits = new ArrayList<>(List.of(Instant.EPOCH));
-        backoffEnd(pod, cause).ifPresent(waits::add);
+        podFailureBackoffEnd(pod, cause).ifPresent(waits::add);
         if (policy.backsOffFailedSuccessors()) {
             failedNomination(heldLease, pod).map(Nomination::backoffEnd).ifPresent(waits::add);
         }
@@ -272,7 +272,7 @@ public record Succession(
      * When a pod that has failed as holder or successor may be named as successor again. Empty if it has no recorded
      * {@link PodFailure}, or if this hand-over cause ignores that backoff.
      */
-    Optional<Instant> backoffEnd(RankedPod pod, HandoverCause cause) {
+    Optional<Instant> podFailureBackoffEnd(RankedPod pod, HandoverCause cause) {
         return PodFailure.of(pods.lockName(), pod.pod())
                 .filter(HandoverPolicy.of(cause)::mustFailedPodWaitForBackoff)
                 .map(PodFailure::backoffEnd);
@@ -287,14 +287,14 @@ public record Succession(
     }
 
     /** The pending hand-over request for this lease, whether it came from the operator or from a user. */
-    Optional<ResignRequest> pendingRequest(HeldLease heldLease) {
+    Optional<ResignRequest> pendingHandoverRequest(HeldLease heldLease) {
         return HandoverCause.lastResignRequest(pods.lockName(), heldLease.pod())
                 .filter(request -> request.token() == heldLease.token());
     }
 
     /** The cause of the pending hand-over request for this lease. Empty unless the operator has requested one. */
     private Optional<HandoverCause> pendingHandoverCause(HeldLease heldLease) {
-        return pendingRequest(heldLease)
+        return pendingHandoverRequest(heldLease)
                 .flatMap(_ -> HandoverCause.recordedCause(pods.lockName(), heldLease.pod(), heldLease.token()));
     }
 

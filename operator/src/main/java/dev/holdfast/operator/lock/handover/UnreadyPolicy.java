@@ -30,7 +30,7 @@ final class UnreadyPolicy implements HandoverPolicy {
     private static final Duration MAX_TERM_AGE_TO_TREAT_UNREADY_AS_WARM_UP = Duration.ofMinutes(1);
 
     /** How long a holder that may be warming up keeps the lock after it has turned unready. */
-    private static final Duration WARM_UP_TIMEOUT = Duration.ofMinutes(10);
+    private static final Duration UNREADY_WARM_UP_GRACE_PERIOD = Duration.ofMinutes(10);
 
     @Override
     public boolean isBetterThanHolder(Succession succession, RankedPod pod, RankedPod holder) {
@@ -90,7 +90,7 @@ final class UnreadyPolicy implements HandoverPolicy {
         return turnedUnreadyInTermAt(succession, heldLease)
                 .filter(termStart(succession, heldLease).plus(MAX_TERM_AGE_TO_TREAT_UNREADY_AS_WARM_UP)::isAfter)
                 .filter(_ -> !succession.holder(heldLease).isCrashLooping())
-                .map(since -> since.plus(WARM_UP_TIMEOUT));
+                .map(since -> since.plus(UNREADY_WARM_UP_GRACE_PERIOD));
     }
 
     /** When the holder turned unready. Empty if it is ready, or has been unready since before its term. */
@@ -133,7 +133,7 @@ final class UnreadyPolicy implements HandoverPolicy {
             return Optional.empty();
         }
         Optional<String> exemption = whyReadinessIsIgnored(succession, holder);
-        if (exemption.isPresent() || succession.pendingRequest(heldLease).isPresent()) {
+        if (exemption.isPresent() || succession.pendingHandoverRequest(heldLease).isPresent()) {
             return exemption;
         }
         Optional<RankedPod> next = succession
