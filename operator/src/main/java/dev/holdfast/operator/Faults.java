@@ -96,7 +96,7 @@ final class Faults {
                 && pods.stream()
                         .allMatch(pod -> pod.getStatus() == null
                                 || "Pending".equals(pod.getStatus().getPhase()))
-                && (pods.stream().noneMatch(LockHolders::isWaitingForLocks)
+                && (pods.stream().noneMatch(LockHolders::isWaitingForLocksBeforeStart)
                         || pods.stream().anyMatch(LockHolders::hasSidecarPassedStartupProbe));
     }
 

@@ -152,7 +152,7 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
     public int countPodsWithoutSidecar() {
         return Math.toIntExact(eventSources
                 .cachedPods()
-                .filter(pod -> !LockHolders.locksOf(pod).isEmpty() && LockHolders.lacksSidecar(pod))
+                .filter(pod -> !LockHolders.locksOf(pod).isEmpty() && LockHolders.isRunningWithoutLiveSidecar(pod))
                 .count());
     }
 

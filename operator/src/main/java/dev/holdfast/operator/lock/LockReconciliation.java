@@ -424,7 +424,7 @@ final class LockReconciliation {
             requeueDelays.add(LockStatusWriter.CACHE_SYNC_DELAY);
         }
         if (!(shown instanceof NodeSetResolution.Ready ready && ready.hasQuorum())
-                || holders.withoutQuorumSince().isPresent()) {
+                || holders.allSidecarsWithoutQuorumSince().isPresent()) {
             requeueDelays.add(POLL_INTERVAL);
         }
         return isWritten;

@@ -293,7 +293,7 @@ final class LockStatusWriter {
 
     private boolean haveAllSidecarsLackedQuorumForGracePeriod(LockHolders lockHolders) {
         return lockHolders
-                .withoutQuorumSince()
+                .allSidecarsWithoutQuorumSince()
                 .filter(since -> !since.plus(NO_QUORUM_GRACE_PERIOD).isAfter(wallClock.instant()))
                 .isPresent();
     }

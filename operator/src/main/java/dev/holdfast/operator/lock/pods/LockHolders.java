@@ -254,7 +254,7 @@ public record LockHolders(
     }
 
     /** Whether the pod's application runs, and its sidecar is missing or does not run. */
-    public static boolean lacksSidecar(Pod pod) {
+    public static boolean isRunningWithoutLiveSidecar(Pod pod) {
         return pod.getStatus() != null
                 && "Running".equals(pod.getStatus().getPhase())
                 && pod.getMetadata().getDeletionTimestamp() == null
@@ -303,7 +303,7 @@ public record LockHolders(
      * Since when all running sidecars of the lock have reported that they reach no quorum. Empty if any of them reports
      * something else, or if no sidecar runs.
      */
-    public Optional<Instant> withoutQuorumSince() {
+    public Optional<Instant> allSidecarsWithoutQuorumSince() {
         List<Optional<PodCondition>> conditions = livePods.stream()
                 .filter(LockHolders::isCandidate)
                 .map(pod -> lockConditionOf(lockName, pod))
@@ -541,7 +541,7 @@ public record LockHolders(
      * Whether the pod has the start policy {@code WhenHeld}, and its running sidecar has not yet let the application
      * start.
      */
-    public static boolean isWaitingForLocks(Pod pod) {
+    public static boolean isWaitingForLocksBeforeStart(Pod pod) {
         return annotationValues(pod, PodContract.START_ANNOTATION).anyMatch(Start.WhenHeld.name()::equals)
                 && isSidecarRunning(pod)
                 && !hasSidecarPassedStartupProbe(pod);

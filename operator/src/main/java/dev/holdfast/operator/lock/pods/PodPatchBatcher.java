@@ -35,7 +35,7 @@ final class PodPatchBatcher {
      *
      * @param patch a strategic merge patch with the pod's uid, in which {@code status.conditions} is the only list
      */
-    void send(Map<?, ?> patch, Consumer<String> request) {
+    void send(Map<?, ?> patch, Consumer<String> sendRequest) {
         Map<?, ?> metadata = (Map<?, ?>) Objects.requireNonNull(patch.get("metadata"));
         String key = metadata.get("uid") + "/" + metadata.get("resourceVersion");
         Batch before;
@@ -50,7 +50,7 @@ final class PodPatchBatcher {
             if (before != null) {
                 before.response.exceptionally(_ -> null).join();
             }
-            sendNow(key, batch, request);
+            sendNow(key, batch, sendRequest);
         }
         try {
             batch.response.join();

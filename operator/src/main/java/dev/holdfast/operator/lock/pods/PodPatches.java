@@ -49,7 +49,7 @@ public final class PodPatches {
      * Sets the lock's holder label and the deletion cost on the pod if it is a holder, and otherwise removes them. The
      * deletion cost stays while the pod has another lock's holder label, or if a user has set it.
      */
-    public void setHolderLabel(String lock, Pod pod, boolean isHolder) {
+    public void updateHolderLabelAndDeletionCost(String lock, Pod pod, boolean isHolder) {
         String label = PodContract.holderLabel(lock);
         var cost = deletionCostPatch(pod, label, isHolder);
         if (pod.getMetadata().getLabels().containsKey(label) != isHolder || !cost.isEmpty()) {

@@ -40,12 +40,12 @@ class PodPatchesTest {
         client.resource(before).withGracePeriod(0).delete();
         Pod later = create("app-1");
 
-        patches.setHolderLabel("payments", before, true);
+        patches.updateHolderLabelAndDeletionCost("payments", before, true);
         patches.withdrawClaim("payments", before);
 
         assertThat(client.resource(later).get()).isEqualTo(later);
 
-        patches.setHolderLabel("payments", later, true);
+        patches.updateHolderLabelAndDeletionCost("payments", later, true);
 
         assertThat(client.resource(later).get().getMetadata().getLabels())
                 .containsEntry(PodContract.holderLabel("payments"), "true");
@@ -55,14 +55,14 @@ class PodPatchesTest {
     @Test
     void aPodThatLosesTwoLocksAtOnceLosesItsDeletionCostToo() {
         Pod pod = create("app-2");
-        patches.setHolderLabel("orders", pod, true);
-        patches.setHolderLabel("payments", pod, true);
+        patches.updateHolderLabelAndDeletionCost("orders", pod, true);
+        patches.updateHolderLabelAndDeletionCost("payments", pod, true);
         Pod holder = now(pod);
         assertThat(holder.getMetadata().getAnnotations()).containsKey(DELETION_COST);
 
-        patches.setHolderLabel("orders", holder, false);
-        patches.setHolderLabel("payments", holder, false);
-        patches.setHolderLabel("payments", now(pod), false);
+        patches.updateHolderLabelAndDeletionCost("orders", holder, false);
+        patches.updateHolderLabelAndDeletionCost("payments", holder, false);
+        patches.updateHolderLabelAndDeletionCost("payments", now(pod), false);
 
         assertThat(now(pod).getMetadata().getLabels()).isNullOrEmpty();
         assertThat(now(pod).getMetadata().getAnnotations()).isNullOrEmpty();
@@ -71,12 +71,12 @@ class PodPatchesTest {
     @Test
     void aPodThatTakesOneLockWhileItLosesAnotherKeepsItsDeletionCost() {
         Pod pod = create("app-3");
-        patches.setHolderLabel("orders", pod, true);
+        patches.updateHolderLabelAndDeletionCost("orders", pod, true);
         Pod holder = now(pod);
 
-        patches.setHolderLabel("orders", holder, false);
-        patches.setHolderLabel("payments", holder, true);
-        patches.setHolderLabel("payments", now(pod), true);
+        patches.updateHolderLabelAndDeletionCost("orders", holder, false);
+        patches.updateHolderLabelAndDeletionCost("payments", holder, true);
+        patches.updateHolderLabelAndDeletionCost("payments", now(pod), true);
 
         assertThat(now(pod).getMetadata().getAnnotations()).containsKey(DELETION_COST);
     }
