@@ -235,7 +235,7 @@ final class ClusterNodeSetApplier {
      *     if the set has been deleted, instead of recreating it with the old values
      */
     private Resource<GenericKubernetesResource> resource(
-            @Nullable GenericKubernetesResource existing, Map<String, Object> fields, String appliedHash) {
+            @Nullable GenericKubernetesResource existing, Map<String, Object> specFields, String appliedHash) {
         return client.genericKubernetesResources(ResourceDefinitionContext.fromResourceType(RedisNodeSet.class))
                 .inNamespace(namespace)
                 .resource(new GenericKubernetesResourceBuilder()
@@ -248,7 +248,7 @@ final class ClusterNodeSetApplier {
                                 existing == null ? null : existing.getMetadata().getUid())
                         .addToAnnotations(APPLIED_HASH_ANNOTATION, appliedHash)
                         .endMetadata()
-                        .addToAdditionalProperties("spec", fields)
+                        .addToAdditionalProperties("spec", specFields)
                         .build());
     }
 

@@ -138,7 +138,7 @@ final class NodeSetReconciliation {
         // Before the bootstrap, report no node as voting, so that a pod that fails to start can be replaced.
         Supplier<InspectionResult> inspect = () ->
                 bootstrap.isComplete() ? inspectNodes(files, statefulSets) : new InspectionResult(List.of(), Map.of());
-        Supplier<List<Node>> inspection = () -> inspect.get().nodes();
+        Supplier<List<Node>> reinspectNodes = () -> inspect.get().nodes();
         InspectionResult found = inspect.get();
         List<Node> nodes =
                 found.nodes().stream().map(pending::withPendingReason).toList();
@@ -150,8 +150,8 @@ final class NodeSetReconciliation {
         }
         status.quorumExpectedAt = watchQuarantinesAndEstimateQuorumTime(nodes, files.credentials());
         errors.runOrThrowIfTransient("Pod", () -> dependencies.nodeReplacement.syncReadinessGates(statefulSets, nodes));
-        boolean isUpToDate = replaceOutdatedPod(files, statefulSets, inspection, status);
-        status.spreadCondition = spreadPods(placement, statefulSets, isUpToDate, inspection);
+        boolean isUpToDate = replaceOutdatedPod(files, statefulSets, reinspectNodes, status);
+        status.spreadCondition = spreadPods(placement, statefulSets, isUpToDate, reinspectNodes);
         status.isRotatingPassword = tenants.isRotatingPassword(files);
         status.capacityCondition = bootstrap.isComplete() ? tenants.capacityCondition() : Optional.empty();
         return status;
@@ -187,10 +187,10 @@ final class NodeSetReconciliation {
     /** Determines where the Redis pods run. Each StatefulSet's scheduling rule depends on that. */
     private PlacementAnalysis analyzePlacement() {
         List<StatefulSet> present = NodeDependentResources.statefulSetsOf(set, context);
-        boolean areReady = present.stream().filter(NodeReplacement::isReady).count()
+        boolean areAllPodsReady = present.stream().filter(NodeReplacement::isReady).count()
                 == set.getSpec().nodes();
         return dependencies.spreader.analyzePlacement(
-                set, present, context.getSecondaryResources(Pod.class), NodeBootstrap.isBootstrapped(set), areReady);
+                set, present, context.getSecondaryResources(Pod.class), NodeBootstrap.isBootstrapped(set), areAllPodsReady);
     }
 
     private void applyObjects(NodeFiles files, PlacementAnalysis placement) {
@@ -305,12 +305,12 @@ final class NodeSetReconciliation {
     private boolean replaceOutdatedPod(
             NodeFiles files,
             List<StatefulSet> statefulSets,
-            Supplier<List<Node>> inspection,
+            Supplier<List<Node>> reinspectNodes,
             NodeSetStatusBuilder status) {
         Optional<Instant> heldUntil = NodeCertificates.restartsBlockedUntil(
                 files, dependencies.settings.secretPropagationTimeout(), dependencies.wallClock.instant());
         ReplacementPlan plan = dependencies.nodeReplacement.replaceNextIfSafe(
-                set, statefulSets, status.nodes, heldUntil, inspection, errors);
+                set, statefulSets, status.nodes, heldUntil, reinspectNodes, errors);
         status.rollingUpdatePlan = status.bootstrapProgress.isComplete() ? Optional.of(plan) : Optional.empty();
         return plan.isComplete() && heldUntil.isEmpty();
     }
@@ -323,14 +323,14 @@ final class NodeSetReconciliation {
             PlacementAnalysis placement,
             List<StatefulSet> statefulSets,
             boolean isUpToDate,
-            Supplier<List<Node>> inspection) {
+            Supplier<List<Node>> reinspectNodes) {
         return dependencies.spreader.moveNextIfSafe(
                 placement,
                 statefulSets,
                 () -> isUpToDate
                         && errors.isEmpty()
                         && NodeDependentResources.allowsEviction(set, context)
-                        && inspection.get().stream()
+                        && reinspectNodes.get().stream()
                                         .filter(node -> node.state() == State.Voting)
                                         .count()
                                 == set.getSpec().nodes(),

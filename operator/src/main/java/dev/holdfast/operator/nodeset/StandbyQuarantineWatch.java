@@ -90,10 +90,10 @@ final class StandbyQuarantineWatch {
      * Hands the running quarantine timers over to the reconciler once this replica is the leader. The time that has
      * already elapsed counts, so a quarantine may end immediately.
      */
-    synchronized void handOverToReconciler(Function<String, Optional<EarlyAdmission>> early) {
+    synchronized void handOverToReconciler(Function<String, Optional<EarlyAdmission>> earlyEndPolicies) {
         isStopped = true;
         watchedSet = null;
-        earlyEndPoliciesOnceLeader.complete(early);
+        earlyEndPoliciesOnceLeader.complete(earlyEndPolicies);
     }
 
     /** Stops monitoring and discards the elapsed quarantine time, unless it has been handed over. */

@@ -46,9 +46,9 @@ public interface Tenants {
      * quorum of each namespace's logical node set. Call it only after the bootstrap.
      *
      * @param nodeStates the state of the nodes on the set itself
-     * @param ready the nodes whose pods are Ready
+     * @param readyNodeNames the nodes whose pods are Ready
      */
-    List<Node> adjustNodeStatesForLogicalSets(List<Node> nodeStates, Set<String> ready);
+    List<Node> adjustNodeStatesForLogicalSets(List<Node> nodeStates, Set<String> readyNodeNames);
 
     /**
      * Returns the UIDs of the namespaces' logical node sets whose quorum excludes at least one reachable Redis node.
