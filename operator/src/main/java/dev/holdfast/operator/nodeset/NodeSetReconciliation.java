@@ -178,7 +178,7 @@ final class NodeSetReconciliation {
             watchQuarantinesAndEstimateQuorumTime(nodes, credentials);
         }
         status.rollingUpdatePlan =
-                local.map(it -> dependencies.localNodes.restartIfOutdated(it, credentials, nodes, errors));
+                local.map(it -> dependencies.localNodes.syncReadinessAndRestartIfOutdated(it, credentials, nodes, errors));
         status.localNodeCondition = local.map(it -> LocalNodeCondition.of(it, nodes));
         status.credentialsSecretError = credentialsSecret.validationError();
         return status;

@@ -105,7 +105,7 @@ public record ClusterAgreement(String reason, String message) {
                         "the clusters " + String.join(", ", sharing.clusters()) + " reach the same servers"));
     }
 
-    private static ClusterAgreement clusterNameTaken(RedisNodeSet set, String cluster, String identity) {
+    private static ClusterAgreement clusterNameTaken(RedisNodeSet set, String cluster, String owningClusterId) {
         NodeSetNames names = NodeSetNames.of(set);
         return new ClusterAgreement(
                 REASON_CLUSTER_NAME_TAKEN,
@@ -114,7 +114,7 @@ public record ClusterAgreement(String reason, String message) {
                         + " Redis nodes; if it replaces a cluster that is gone for good, run kubectl annotate --overwrite -n "
                         + names.namespace() + " redisnodeset " + names.setName() + ' ' + REPLACES_CLUSTER_ANNOTATION
                         + '='
-                        + identity);
+                        + owningClusterId);
     }
 
     private static Stream<ClusterAgreement> findMismatch(RedisNodeSet set, String cluster, Reading reading) {

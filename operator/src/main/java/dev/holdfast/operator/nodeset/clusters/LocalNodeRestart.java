@@ -53,7 +53,7 @@ final class LocalNodeRestart {
      * Updates the readiness of the local node's pod, and evicts the pod if it is outdated and that is safe. The
      * returned plan counts only this cluster's node.
      */
-    ReplacementPlan restartIfOutdated(
+    ReplacementPlan syncReadinessAndRestartIfOutdated(
             LocalNodeSnapshot localNodeSnapshot, Credentials credentials, List<Node> nodeStates, ApplyErrors errors) {
         LocalNode node = localNodeSnapshot.node();
         if (localNodeSnapshot.statefulSet().isEmpty()) {
@@ -68,7 +68,7 @@ final class LocalNodeRestart {
                 .map(pod -> pod.getMetadata().getDeletionTimestamp() != null)
                 .orElse(true);
         if (isTerminating || own.state() != State.Voting) {
-            withRestartLock(node, credentials, turn -> {
+            callRestartLock(node, credentials, turn -> {
                 turn.extend();
                 return true;
             });
@@ -101,9 +101,9 @@ final class LocalNodeRestart {
      * be acquired on such nodes until they restart. A running node that this operator merely cannot reach needs the
      * lock, because it may still serve other clusters.
      */
-    static boolean canSkipRestartLock(Node own, Pod pod) {
-        String reason = Objects.requireNonNullElse(own.reason(), "");
-        return switch (own.state()) {
+    static boolean canSkipRestartLock(Node localNodeState, Pod pod) {
+        String reason = Objects.requireNonNullElse(localNodeState.reason(), "");
+        return switch (localNodeState.state()) {
             case Voting -> false;
             case Quarantined -> true;
             case Unreachable ->
@@ -132,7 +132,7 @@ final class LocalNodeRestart {
      */
     private Optional<String> acquireRestartLock(LocalNode node, Credentials credentials) {
         long startNanos = System.nanoTime();
-        if (!withRestartLock(node, credentials, RestartTurn::take)) {
+        if (!callRestartLock(node, credentials, RestartTurn::take)) {
             return Optional.of("another cluster has replaced its Redis node");
         }
         // Inspect again, because the previous holder of the restart lock may have stopped its node in the meantime.
@@ -143,14 +143,14 @@ final class LocalNodeRestart {
                                 System.nanoTime() - startNanos > MAX_TIME_FROM_RESTART_LOCK_TO_EVICTION.toNanos()));
     }
 
-    private boolean withRestartLock(LocalNode node, Credentials credentials, Function<RestartTurn, Boolean> work) {
+    private boolean callRestartLock(LocalNode node, Credentials credentials, Function<RestartTurn, Boolean> work) {
         return nodeClient.withAdminAccess(
                 node.set(),
                 credentials,
                 shared -> work.apply(new RestartTurn(shared.set(NodeSetNames.uid(node.set())), node.name())));
     }
 
-    private static ReplacementPlan planWaitingFor(String until) {
-        return new ReplacementPlan(1, 0, Optional.empty(), Optional.of(until));
+    private static ReplacementPlan planWaitingFor(String awaitedCondition) {
+        return new ReplacementPlan(1, 0, Optional.empty(), Optional.of(awaitedCondition));
     }
 }

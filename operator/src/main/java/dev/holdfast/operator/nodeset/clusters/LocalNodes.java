@@ -104,12 +104,12 @@ public final class LocalNodes {
      * Records a warning Event that the CA expires soon. Kubernetes drops Events after an hour, and the next
      * reconciliation then records it again.
      */
-    private void warnOfCaExpiry(RedisNodeSet set, ExternalCredentialsSecret credentialsSecret, Instant end) {
+    private void warnOfCaExpiry(RedisNodeSet set, ExternalCredentialsSecret credentialsSecret, Instant expiresAt) {
         events.warning(
                 set,
                 "AuthorityExpiring",
-                Long.toString(end.getEpochSecond()),
-                "the CA in Secret " + credentialsSecret.name() + " expires at " + end
+                Long.toString(expiresAt.getEpochSecond()),
+                "the CA in Secret " + credentialsSecret.name() + " expires at " + expiresAt
                         + "; renew it in all clusters before then");
     }
 
@@ -133,11 +133,11 @@ public final class LocalNodes {
      * Makes the pod of this cluster's Redis node Ready or not, depending on whether the node counts toward the quorum.
      * Also replaces the pod if its template is outdated and that is safe now.
      */
-    public ReplacementPlan restartIfOutdated(
+    public ReplacementPlan syncReadinessAndRestartIfOutdated(
             LocalNodeSnapshot localNodeSnapshot,
             NodeClient.Credentials credentials,
             List<Node> nodeStates,
             ApplyErrors errors) {
-        return localNodeRestart.restartIfOutdated(localNodeSnapshot, credentials, nodeStates, errors);
+        return localNodeRestart.syncReadinessAndRestartIfOutdated(localNodeSnapshot, credentials, nodeStates, errors);
     }
 }

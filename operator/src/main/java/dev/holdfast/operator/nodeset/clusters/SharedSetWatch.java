@@ -60,7 +60,7 @@ final class SharedSetWatch implements AutoCloseable {
     private final Map<String, LockObservations> observationsByLock = new HashMap<>();
     private final Set<String> locksRecordedAsShared = new HashSet<>();
     private Map<String, String> lastWrittenDescriptionsByLock = Map.of();
-    private boolean ownedClusterNameInLastPoll;
+    private boolean ownedClusterNameWithQuorumInLastPoll;
     private @Nullable ClusterBoard clusterReportExchange;
     private @Nullable OpenEngine openEngine;
 
@@ -200,16 +200,16 @@ final class SharedSetWatch implements AutoCloseable {
                         > reading.servers().size() / 2;
         Set<String> before = publishedDescriptionsByLock.keySet();
         publishedDescriptionsByLock = ownsName ? lastWrittenDescriptionsByLock : Map.of();
-        lastWrittenDescriptionsByLock = ownsName && ownedClusterNameInLastPoll ? lockDescriptions : Map.of();
-        ownedClusterNameInLastPoll = ownsName;
+        lastWrittenDescriptionsByLock = ownsName && ownedClusterNameWithQuorumInLastPoll ? lockDescriptions : Map.of();
+        ownedClusterNameWithQuorumInLastPoll = ownsName;
         publishedDescriptionsByLock.keySet().stream()
                 .filter(lock -> !before.contains(lock))
                 .forEach(lock -> dependencies.locks.onLockChanged(
                         new ResourceID(lock, set.getMetadata().getNamespace())));
     }
 
-    private void createMissingSharedLockRecords(RedisNodeSet set, Set<String> own) {
-        Set<String> shared = new HashSet<>(own);
+    private void createMissingSharedLockRecords(RedisNodeSet set, Set<String> localLockNames) {
+        Set<String> shared = new HashSet<>(localLockNames);
         otherClusterReports
                 .values()
                 .forEach(report -> shared.addAll(dependencies.locks.sharedLockNames(report.notes())));
@@ -231,13 +231,13 @@ final class SharedSetWatch implements AutoCloseable {
      * cluster has that name, and reopens it if the credentials change. Call it only after writing the report, so that
      * the other clusters know this cluster's locks before the node set starts.
      */
-    private void ensureEngineOpen(NodeSet set, NodeClient.Credentials login, Name name) {
-        if (name instanceof Name.Taken || (openEngine != null && !openEngine.credentials.equals(login))) {
+    private void ensureEngineOpen(NodeSet set, NodeClient.Credentials login, Name clusterNameStatus) {
+        if (clusterNameStatus instanceof Name.Taken || (openEngine != null && !openEngine.credentials.equals(login))) {
             closeEngine();
         }
         if (openEngine != null) {
             openEngine.engine.shareWith(set.clusters());
-        } else if (name instanceof Name.Own) {
+        } else if (clusterNameStatus instanceof Name.Own) {
             openEngine = new OpenEngine(set.open("operator"), login);
         }
     }
