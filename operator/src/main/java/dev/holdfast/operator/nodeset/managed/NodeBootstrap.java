@@ -123,8 +123,8 @@ public final class NodeBootstrap {
      * Records in the status that the bootstrap has begun, with optimistic locking. If several processes try this, the
      * API server accepts only one. The others fail and read the set again.
      */
-    private void writeBootstrapInProgressStatus(RedisNodeSet read) {
-        StatusPatch.writeIfUnchanged(client, read, inProgressStatusFactory.apply(read));
+    private void writeBootstrapInProgressStatus(RedisNodeSet set) {
+        StatusPatch.writeIfUnchanged(client, set, inProgressStatusFactory.apply(set));
     }
 
     /**

@@ -25,24 +25,24 @@ public final class NodeCertificates {
     /**
      * Returns the set's current certificates, after creating or renewing them in their Secret if necessary.
      *
-     * @param isCopy whether the set's Secrets were copied from another set, whose CA must not be reused
-     * @param trusted the distinct CA bundles that sidecars may currently have, the most reliable first
+     * @param wereSecretsCopied whether the set's Secrets were copied from another set, whose CA must not be reused
+     * @param trustedCaBundles the distinct CA bundles that sidecars may currently have, the most reliable first
      */
     public static Tls ensureCurrent(
-            RedisNodeSet set, SecretStore store, boolean isCopy, List<String> trusted, Instant now) {
+            RedisNodeSet set, SecretStore store, boolean wereSecretsCopied, List<String> trustedCaBundles, Instant now) {
         NodeSetNames names = NodeSetNames.of(set);
         Optional<Secret> secret = store.find(names.namespace(), names.tlsSecretName());
-        Optional<Tls> stored = secret.filter(it -> !isCopy && NodeDependentResources.ownsSecret(set, it))
+        Optional<Tls> stored = secret.filter(it -> !wereSecretsCopied && NodeDependentResources.ownsSecret(set, it))
                 .map(Tls::read);
         Map<String, String> texts = CertificateRenewal.renewIfDue(
                         Purpose.NODES,
                         stored.map(Tls::pemFiles).orElse(Map.of()),
-                        trusted.stream().findFirst().orElse(""),
+                        trustedCaBundles.stream().findFirst().orElse(""),
                         names.certificateDnsNames(set.getSpec().nodes()),
                         now)
                 .toSecretData();
         String authorities = texts.getOrDefault(NodeFiles.CA_FILE, "");
-        boolean isTrusted = trusted.stream().allMatch(authorities::equals);
+        boolean isTrusted = trustedCaBundles.stream().allMatch(authorities::equals);
         Tls tls = new Tls(
                 texts,
                 stored.filter(_ -> isTrusted)
@@ -59,11 +59,11 @@ public final class NodeCertificates {
      * Returns the time until which no Redis pod may be replaced, or empty if it has passed. Before that time, a new pod
      * could present a certificate that sidecars do not trust yet.
      *
-     * @param propagation how long kubelets may take to deliver a changed Secret to pods
+     * @param secretPropagationTimeout how long kubelets may take to deliver a changed Secret to pods
      */
-    public static Optional<Instant> restartsBlockedUntil(NodeFiles files, Duration propagation, Instant now) {
+    public static Optional<Instant> restartsBlockedUntil(NodeFiles files, Duration secretPropagationTimeout, Instant now) {
         return files.tls()
-                .map(tls -> tls.distributedToSidecarsAt().plus(propagation))
+                .map(tls -> tls.distributedToSidecarsAt().plus(secretPropagationTimeout))
                 .filter(now::isBefore);
     }
 }

@@ -69,15 +69,15 @@ public final class NodeReplacement implements NodeSpreader.Evictor {
             Optional<Instant> blockedUntil,
             Supplier<List<Node>> reinspect,
             ApplyErrors errors) {
-        int size = set.getSpec().nodes();
-        ReplacementPlan plan = ReplacementPlan.of(size, statefulSets, nodeStates);
+        int desiredNodeCount = set.getSpec().nodes();
+        ReplacementPlan plan = ReplacementPlan.of(desiredNodeCount, statefulSets, nodeStates);
         if (blockedUntil.isPresent()) {
             return plan.postponedUntil(
                     "all sidecars have the new secrets of the Redis nodes, at " + blockedUntil.get());
         }
         plan.nextToReplace()
                 .filter(node -> !hasTerminatingPod(statefulSets)
-                        && ReplacementPlan.of(size, statefulSets, reinspect.get())
+                        && ReplacementPlan.of(desiredNodeCount, statefulSets, reinspect.get())
                                 .nextToReplace()
                                 .equals(Optional.of(node)))
                 .flatMap(name -> statefulSets.stream()
@@ -195,10 +195,10 @@ public final class NodeReplacement implements NodeSpreader.Evictor {
             int nodeCount, int upToDateCount, Optional<String> nextToReplace, Optional<String> waitingFor) {
 
         /** Computes the plan from the StatefulSets and the inspected node states. */
-        static ReplacementPlan of(int size, List<StatefulSet> sets, List<Node> seen) {
-            Map<String, State> states = seen.stream().collect(Collectors.toMap(Node::name, Node::state));
+        static ReplacementPlan of(int desiredNodeCount, List<StatefulSet> sets, List<Node> nodeStates) {
+            Map<String, State> states = nodeStates.stream().collect(Collectors.toMap(Node::name, Node::state));
             return of(
-                    size,
+                    desiredNodeCount,
                     sets.stream()
                             .map(node -> NodeUpdateState.of(
                                     node,
@@ -220,13 +220,13 @@ public final class NodeReplacement implements NodeSpreader.Evictor {
         /**
          * Computes the plan from the update state of each node.
          *
-         * @param size the desired number of nodes; no node is replaced while one lacks a StatefulSet
+         * @param desiredNodeCount the desired number of nodes; no node is replaced while one lacks a StatefulSet
          * @param updateStates the nodes in order. Their StatefulSets must be read before the nodes are inspected, so that a
          *     pod that is replaced in between still counts as the old one
          */
-        static ReplacementPlan of(int size, List<NodeUpdateState> updateStates) {
-            if (updateStates.size() < size) {
-                return new ReplacementPlan(size, 0, Optional.empty(), Optional.of("each Redis node has a StatefulSet"));
+        static ReplacementPlan of(int desiredNodeCount, List<NodeUpdateState> updateStates) {
+            if (updateStates.size() < desiredNodeCount) {
+                return new ReplacementPlan(desiredNodeCount, 0, Optional.empty(), Optional.of("each Redis node has a StatefulSet"));
             }
             int upToDateCount = (int)
                     updateStates.stream().filter(NodeUpdateState::isUpToDate).count();
@@ -258,10 +258,10 @@ public final class NodeReplacement implements NodeSpreader.Evictor {
         }
 
         /** Returns this plan with its next replacement postponed. {@code what} describes what it waits for. */
-        ReplacementPlan postponedUntil(String what) {
+        ReplacementPlan postponedUntil(String awaitedCondition) {
             return nextToReplace.isEmpty()
                     ? this
-                    : new ReplacementPlan(nodeCount, upToDateCount, Optional.empty(), Optional.of(what));
+                    : new ReplacementPlan(nodeCount, upToDateCount, Optional.empty(), Optional.of(awaitedCondition));
         }
 
         public boolean isComplete() {

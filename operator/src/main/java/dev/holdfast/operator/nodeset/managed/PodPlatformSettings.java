@@ -55,11 +55,11 @@ final class PodPlatformSettings {
      * has no other change that would restart its pod. False if the cached object was truncated for its size, because
      * any part of its template may then be missing.
      */
-    private static boolean wouldRestartOnlyForPlatformSettings(StatefulSet known, StatefulSet wanted) {
-        return known.getMetadata().getName().equals(wanted.getMetadata().getName())
-                && !TrimAnnotations.isTruncated(known)
-                && !known.getSpec().getTemplate().getMetadata().getLabels().containsKey(ISTIO_DATAPLANE_MODE_LABEL)
-                && restartRelevantFields(known).equals(restartRelevantFields(wanted));
+    private static boolean wouldRestartOnlyForPlatformSettings(StatefulSet existing, StatefulSet wanted) {
+        return existing.getMetadata().getName().equals(wanted.getMetadata().getName())
+                && !TrimAnnotations.isTruncated(existing)
+                && !existing.getSpec().getTemplate().getMetadata().getLabels().containsKey(ISTIO_DATAPLANE_MODE_LABEL)
+                && restartRelevantFields(existing).equals(restartRelevantFields(wanted));
     }
 
     /**
@@ -77,9 +77,9 @@ final class PodPlatformSettings {
                 SpreadRule.of(node));
     }
 
-    private static Map<String, String> mergeWithDefaults(Map<String, String> defaults, Map<String, String> own) {
+    private static Map<String, String> mergeWithDefaults(Map<String, String> defaults, Map<String, String> overrides) {
         Map<String, String> all = new HashMap<>(defaults);
-        all.putAll(own);
+        all.putAll(overrides);
         return all;
     }
 }
