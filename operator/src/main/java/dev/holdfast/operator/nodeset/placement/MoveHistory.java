@@ -53,8 +53,8 @@ record MoveHistory(int count, Instant lastMoveAt) {
         return new MoveHistory(count + 1, now.truncatedTo(ChronoUnit.SECONDS));
     }
 
-    boolean isLimitReached(int nodes) {
-        return count >= nodes + MOVES_ALLOWED_BEYOND_NODE_COUNT;
+    boolean isLimitReached(int nodeCount) {
+        return count >= nodeCount + MOVES_ALLOWED_BEYOND_NODE_COUNT;
     }
 
     /** Returns the earliest time for the next move. */

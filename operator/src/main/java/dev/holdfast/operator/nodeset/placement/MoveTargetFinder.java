@@ -58,9 +58,9 @@ final class MoveTargetFinder {
      * Decides whether a Redis node can be moved, and which. Calls the API server only if Redis nodes share a Kubernetes
      * node.
      *
-     * @param areReady whether all Redis pods are Ready
+     * @param areAllPodsReady whether all Redis pods are Ready
      */
-    MoveDecision decide(RedisNodeSet set, Placement placement, boolean areReady) {
+    MoveDecision decide(RedisNodeSet set, Placement placement, boolean areAllPodsReady) {
         if (placement.kubernetesNodesWithSeveralRedisNodes().isEmpty()) {
             return MoveDecision.NoMove.NOT_COLOCATED;
         }
@@ -68,7 +68,7 @@ final class MoveTargetFinder {
             if (hasSingleKubernetesNode(placement)) {
                 return MoveDecision.NoMove.SINGLE_KUBERNETES_NODE;
             }
-            return areReady && placement.unscheduledRedisNodes().isEmpty()
+            return areAllPodsReady && placement.unscheduledRedisNodes().isEmpty()
                     ? findMove(set, placement)
                     : MoveDecision.NoMove.PODS_NOT_READY;
         } catch (KubernetesClientException e) {
@@ -155,7 +155,7 @@ final class MoveTargetFinder {
             return set.getSpec().storage() == null
                     || volumesByRedisNode
                             .computeIfAbsent(node, this::read)
-                            .filter(volume -> !SchedulingPredicates.isLocal(volume)
+                            .filter(volume -> !SchedulingPredicates.isHostPathOrLocalVolume(volume)
                                     && SchedulingPredicates.canMount(kubernetesNode, volume))
                             .isPresent();
         }

@@ -90,22 +90,22 @@ public final class NodeSpreader {
             List<StatefulSet> statefulSets,
             Collection<Pod> pods,
             boolean isBootstrapped,
-            boolean areReady) {
+            boolean areAllPodsReady) {
         Placement placement = Placement.of(set, pods);
         return new PlacementAnalysis(
-                set, isBootstrapped, statefulSets, pods, placement, moveTargetFinder.decide(set, placement, areReady));
+                set, isBootstrapped, statefulSets, pods, placement, moveTargetFinder.decide(set, placement, areAllPodsReady));
     }
 
     /**
      * Evicts the next Redis pod to move, if that is safe and the backoff has elapsed.
      *
      * @param nodes the set's StatefulSets in order, read before the nodes were inspected
-     * @param isSafe whether one Redis node may be down now; it may inspect the nodes again
+     * @param canSpareRedisNode whether one Redis node may be down now; it may inspect the nodes again
      * @param errors collects the requests that the API server rejected
      * @return the {@code NodesSpread} condition; empty for a single-node set
      */
     public Optional<SpreadCondition> moveNextIfSafe(
-            PlacementAnalysis placementAnalysis, List<StatefulSet> nodes, BooleanSupplier isSafe, ApplyErrors errors) {
+            PlacementAnalysis placementAnalysis, List<StatefulSet> nodes, BooleanSupplier canSpareRedisNode, ApplyErrors errors) {
         int size = placementAnalysis.set().getSpec().nodes();
         if (size == 1) {
             return Optional.empty();
@@ -117,7 +117,7 @@ public final class NodeSpreader {
         if (placementAnalysis.moveDecision() instanceof MoveDecision.Move(String node)) {
             boolean isDue =
                     !moveHistory.isLimitReached(size) && !wallClock.instant().isBefore(moveHistory.backoffEndsAt());
-            if (isDue && hasPodSeparationRule(nodes, node) && isSafe.getAsBoolean()) {
+            if (isDue && hasPodSeparationRule(nodes, node) && canSpareRedisNode.getAsBoolean()) {
                 errors.applyAndRecordFailure(
                         "Eviction",
                         () -> ignoreStaleCacheErrors(() -> move(placementAnalysis, nodes, node, moveHistory)));
@@ -176,10 +176,10 @@ public final class NodeSpreader {
      *
      * @param moves the new value, or null to remove the annotation
      */
-    private void writeMoveHistory(StatefulSet first, @Nullable String moves) {
-        String version = first.getMetadata().getResourceVersion();
+    private void writeMoveHistory(StatefulSet firstStatefulSet, @Nullable String moves) {
+        String version = firstStatefulSet.getMetadata().getResourceVersion();
         var metadata = object("resourceVersion", version, "annotations", object(MoveHistory.ANNOTATION, moves));
-        client.resource(first)
+        client.resource(firstStatefulSet)
                 .patch(PatchContext.of(PatchType.JSON_MERGE), Json.serialize(object("metadata", metadata)));
     }
 

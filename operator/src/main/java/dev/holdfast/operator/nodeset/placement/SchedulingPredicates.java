@@ -62,7 +62,7 @@ final class SchedulingPredicates {
      * Whether a volume is a {@code hostPath} or {@code local} volume. Another Kubernetes node may have different data
      * at the same path.
      */
-    static boolean isLocal(PersistentVolumeSpec volume) {
+    static boolean isHostPathOrLocalVolume(PersistentVolumeSpec volume) {
         return volume.getHostPath() != null || volume.getLocal() != null;
     }
 

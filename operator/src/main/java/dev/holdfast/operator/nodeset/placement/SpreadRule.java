@@ -104,7 +104,7 @@ public enum SpreadRule {
     }
 
     /** Applies this rule to a pod spec that was copied from {@code redis-node.yaml}. */
-    public void applyTo(PodSpec pod, String set, int nodes) {
+    public void applyTo(PodSpec pod, String set, int nodeCount) {
         LabelSelector others = new LabelSelector(List.of(), Labels.ofNodeSet(set));
         pod.getTopologySpreadConstraints().forEach(spread -> spread.setLabelSelector(others));
         TopologySpreadConstraint hostConstraint =
@@ -127,7 +127,7 @@ public enum SpreadRule {
                 hostConstraint.setWhenUnsatisfiable(DO_NOT_SCHEDULE);
                 // Skew is measured against the Kubernetes node with the fewest pods. If there are fewer than minDomains
                 // Kubernetes nodes, that minimum counts as 0, so none gets a second pod.
-                hostConstraint.setMinDomains(nodes);
+                hostConstraint.setMinDomains(nodeCount);
             }
         }
     }
