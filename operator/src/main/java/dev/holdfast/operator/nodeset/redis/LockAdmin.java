@@ -141,13 +141,13 @@ public final class LockAdmin {
      * updating the Service for the next holder.
      */
     public void releaseLeasesAsync(
-            RedisNodeSet set, LockFile.Nodes lockNodes, String lock, String pod, Map<Integer, Long> tokens) {
+            RedisNodeSet set, LockFile.Nodes lockNodes, String lock, String pod, Map<Integer, Long> fencingTokensBySlot) {
         String holder = holderName(lockNodes, pod);
         SharedNodes shared = nodeClient.withAdminAccess(set, credentials.apply(set), Function.identity());
         NodeSet on = toEngineNodeSet(shared, lockNodes);
         Thread.ofVirtual()
                 .name("release-ended")
-                .start(() -> EndedLeases.release(on, shared.resolver(), lock, holder, tokens, true));
+                .start(() -> EndedLeases.release(on, shared.resolver(), lock, holder, fencingTokensBySlot, true));
     }
 
     /**
@@ -173,8 +173,8 @@ public final class LockAdmin {
     }
 
     /** Reads the leases that the Redis nodes store for these locks. See {@link NodeClient#readEntries}. */
-    public LockEntriesSnapshot readEntries(RedisNodeSet set, Map<String, Map<String, Integer>> slots) {
-        return nodeClient.readEntries(set, credentials.apply(set), slots);
+    public LockEntriesSnapshot readEntries(RedisNodeSet set, Map<String, Map<String, Integer>> slotCountsBySetUidAndLock) {
+        return nodeClient.readEntries(set, credentials.apply(set), slotCountsBySetUidAndLock);
     }
 
     /** Removes a lock's pause markers, so that pods can acquire it again. Returns whether all nodes confirmed that. */

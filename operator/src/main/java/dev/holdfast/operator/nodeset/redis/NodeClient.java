@@ -38,19 +38,19 @@ public interface NodeClient {
      * Runs {@code work} with administrative access to the set's Redis nodes: their ACL users, their functions, and the
      * logical sets of namespaces.
      */
-    <T> T withAdminAccess(RedisNodeSet set, Credentials operator, Function<SharedNodes, T> work);
+    <T> T withAdminAccess(RedisNodeSet set, Credentials operatorCredentials, Function<SharedNodes, T> work);
 
     /**
      * Reads the leases that the Redis nodes store for these locks. Do not call it from a reconciliation thread, because
      * it blocks without giving up that thread's concurrency permit.
      *
-     * @param slots the number of slots or shards to read, by set UID and then by lock name; see
+     * @param slotCountsBySetUidAndLock the number of slots or shards to read, by set UID and then by lock name; see
      *     {@link LockEntries#read}
      */
     default LockEntriesSnapshot readEntries(
-            RedisNodeSet set, Credentials operator, Map<String, Map<String, Integer>> slots) {
+            RedisNodeSet set, Credentials operatorCredentials, Map<String, Map<String, Integer>> slotCountsBySetUidAndLock) {
         return new LockEntriesSnapshot(withAdminAccess(
-                set, operator, it -> LockEntries.read(it.set(NodeSetNames.uid(set)), it.resolver(), slots)));
+                set, operatorCredentials, it -> LockEntries.read(it.set(NodeSetNames.uid(set)), it.resolver(), slotCountsBySetUidAndLock)));
     }
 
     /**
@@ -106,7 +106,7 @@ public interface NodeClient {
      * Runs a blocking call without the caller's concurrency permit, so that other reconciliations can run meanwhile.
      */
     interface PermitReleaser {
-        <T> T callWithoutConcurrencyPermit(Supplier<T> waiting);
+        <T> T callWithoutConcurrencyPermit(Supplier<T> blockingCall);
     }
 
     /**
@@ -126,15 +126,15 @@ public interface NodeClient {
         }
 
         @Override
-        public <T> T withAdminAccess(RedisNodeSet set, Credentials operator, Function<SharedNodes, T> work) {
-            return permitReleaser.callWithoutConcurrencyPermit(() -> delegate.withAdminAccess(set, operator, work));
+        public <T> T withAdminAccess(RedisNodeSet set, Credentials operatorCredentials, Function<SharedNodes, T> work) {
+            return permitReleaser.callWithoutConcurrencyPermit(() -> delegate.withAdminAccess(set, operatorCredentials, work));
         }
 
         /** Delegates directly, because the caller is not a reconciliation and so has no permit to give up. */
         @Override
         public LockEntriesSnapshot readEntries(
-                RedisNodeSet set, Credentials operator, Map<String, Map<String, Integer>> slots) {
-            return delegate.readEntries(set, operator, slots);
+                RedisNodeSet set, Credentials operatorCredentials, Map<String, Map<String, Integer>> slotCountsBySetUidAndLock) {
+            return delegate.readEntries(set, operatorCredentials, slotCountsBySetUidAndLock);
         }
 
         @Override

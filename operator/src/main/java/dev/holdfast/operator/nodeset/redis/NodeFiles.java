@@ -88,29 +88,29 @@ public record NodeFiles(String operatorPassword, List<NodeUser> users, String fu
      * Parses the Redis nodes' Secret, and generates the operator's password if it is missing. Running nodes do not know
      * a new password, so the operator then replaces their pods.
      */
-    public static NodeFiles read(Optional<Secret> nodes) {
-        String password = nodes.map(secret -> SecretStore.decodedValue(secret, OPERATOR_PASSWORD_KEY))
+    public static NodeFiles read(Optional<Secret> nodeFilesSecret) {
+        String password = nodeFilesSecret.map(secret -> SecretStore.decodedValue(secret, OPERATOR_PASSWORD_KEY))
                 .orElse("");
         List<NodeUser> users =
-                nodes
+                nodeFilesSecret
                         .map(secret -> NodeUser.parse(SecretStore.decodedValue(secret, ACL_FILE)))
                         .orElse(List.of())
                         .stream()
                         .filter(user -> user.rights() != Rights.EVERYTHING)
                         .toList();
         String functions =
-                nodes.map(Secret::getData).map(data -> data.get(FUNCTIONS_FILE)).orElse("");
+                nodeFilesSecret.map(Secret::getData).map(data -> data.get(FUNCTIONS_FILE)).orElse("");
         return new NodeFiles(password.isEmpty() ? newPassword() : password, users, functions, Optional.empty());
     }
 
     /** Whether the Secret still has the operator's password and the ACL file. False if someone has emptied it. */
-    public static boolean hasRequiredKeys(Secret nodes) {
-        return nodes.getData().keySet().containsAll(List.of(OPERATOR_PASSWORD_KEY, ACL_FILE));
+    public static boolean hasRequiredKeys(Secret nodeFilesSecret) {
+        return nodeFilesSecret.getData().keySet().containsAll(List.of(OPERATOR_PASSWORD_KEY, ACL_FILE));
     }
 
     /** Returns a copy with the given users and functions. */
-    public NodeFiles withUsersAndFunctions(List<NodeUser> otherUsers, String otherFunctions) {
-        return new NodeFiles(operatorPassword, otherUsers, otherFunctions, tls);
+    public NodeFiles withUsersAndFunctions(List<NodeUser> newUsers, String newFunctionsFileBase64) {
+        return new NodeFiles(operatorPassword, newUsers, newFunctionsFileBase64, tls);
     }
 
     /** Builds the Secret that the Redis pods mount. */
@@ -155,11 +155,11 @@ public record NodeFiles(String operatorPassword, List<NodeUser> users, String fu
      * Reads the operator's credentials from the Redis nodes' Secret. It also works on a cached Secret that has been
      * trimmed to these values.
      */
-    public static NodeClient.Credentials credentials(Secret nodes) {
+    public static NodeClient.Credentials credentials(Secret nodeFilesSecret) {
         return new NodeClient.Credentials(
                 OPERATOR_USERNAME,
-                SecretStore.decodedValue(nodes, OPERATOR_PASSWORD_KEY),
-                SecretStore.decodedValue(nodes, CA_FILE));
+                SecretStore.decodedValue(nodeFilesSecret, OPERATOR_PASSWORD_KEY),
+                SecretStore.decodedValue(nodeFilesSecret, CA_FILE));
     }
 
     /**

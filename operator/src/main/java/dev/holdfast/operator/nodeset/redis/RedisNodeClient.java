@@ -122,11 +122,11 @@ public final class RedisNodeClient implements NodeClient, AutoCloseable {
         }
     }
 
-    private static Node toNodeStatus(String name, String address, NodeStatus seen) {
-        return switch (seen.state()) {
+    private static Node toNodeStatus(String name, String address, NodeStatus engineStatus) {
+        return switch (engineStatus.state()) {
             case VOTING -> new Node(name, address, State.Voting, null);
-            case QUARANTINED -> new Node(name, address, State.Quarantined, truncatedReason(seen));
-            case UNREACHABLE -> new Node(name, address, State.Unreachable, truncatedReason(seen));
+            case QUARANTINED -> new Node(name, address, State.Quarantined, truncatedReason(engineStatus));
+            case UNREACHABLE -> new Node(name, address, State.Unreachable, truncatedReason(engineStatus));
         };
     }
 
@@ -142,15 +142,15 @@ public final class RedisNodeClient implements NodeClient, AutoCloseable {
     }
 
     @Override
-    public <T> T withAdminAccess(RedisNodeSet set, Credentials operator, Function<SharedNodes, T> work) {
-        return work.apply(new SharedNodes(toEngineNodeSet(set, operator), resolver.resolverFor(set)));
+    public <T> T withAdminAccess(RedisNodeSet set, Credentials operatorCredentials, Function<SharedNodes, T> work) {
+        return work.apply(new SharedNodes(toEngineNodeSet(set, operatorCredentials), resolver.resolverFor(set)));
     }
 
     @Override
     public Map<String, Instant> watchQuarantine(
             RedisNodeSet set,
             Set<String> uids,
-            Function<String, Optional<EarlyAdmission>> early,
+            Function<String, Optional<EarlyAdmission>> earlyEndPolicies,
             Credentials credentials) {
         synchronized (quarantineMonitors) {
             MonitorKey nodes = new MonitorKey(set.getMetadata().getUid(), NodeSetNames.addresses(set), credentials);
@@ -167,7 +167,7 @@ public final class RedisNodeClient implements NodeClient, AutoCloseable {
                     ? Map.of()
                     : quarantineMonitors
                             .computeIfAbsent(nodes, _ -> newQuarantineMonitor(set, credentials))
-                            .watch(uids, early);
+                            .watch(uids, earlyEndPolicies);
         }
     }
 
