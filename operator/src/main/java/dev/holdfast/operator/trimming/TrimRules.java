@@ -149,7 +149,7 @@ final class TrimRules {
      * How many arbitrary labels are kept per pod, because a lock's {@code prefer} may refer to any label. The API
      * server sends labels in alphabetical order.
      */
-    private static final int MAX_POD_LABELS = 64;
+    private static final int MAX_ARBITRARY_POD_LABELS = 64;
 
     private static final Map<String, KindRule> RULES_BY_RESOURCE_PLURAL = Map.ofEntries(
             Map.entry("distributedlocks", new KindRule(lockShape(), _ -> true)),
@@ -313,7 +313,7 @@ final class TrimRules {
         // Limit labels by count, so that they do not use up the size budget for Holdfast's annotations.
         Fields labels = new Fields(
                 Map.of(),
-                (key, pod) -> pod.at("/metadata/labels").size() < MAX_POD_LABELS
+                (key, pod) -> pod.at("/metadata/labels").size() < MAX_ARBITRARY_POD_LABELS
                         ? SHORT_SCALAR
                         : HOLDFAST_PREFIXED_FIELDS.shapeOf(key, pod));
         Fields metadata = IDENTITY_FIELDS
@@ -367,7 +367,7 @@ final class TrimRules {
                 .with(stringPrefix(ConditionMessage.LONGEST), "message");
         Shape conditions = items(PodContract.MOST_LOCKS + 4, condition)
                 .where((it, pod) -> isHoldfastCondition(it.path("type"))
-                        || isUnscheduledRedisNode(it, pod)
+                        || isUnscheduledConditionOfRedisPod(it, pod)
                         || Set.of("Ready", "ContainersReady")
                                 .contains(it.path("type").asText()));
         Fields state = fields().with(
@@ -409,7 +409,7 @@ final class TrimRules {
     }
 
     /** Whether this condition says that a Redis pod cannot be scheduled. The node set's status reports its message. */
-    private static boolean isUnscheduledRedisNode(JsonNode condition, JsonNode pod) {
+    private static boolean isUnscheduledConditionOfRedisPod(JsonNode condition, JsonNode pod) {
         return condition.path("type").asText().equals("PodScheduled")
                 && condition.path("status").asText().equals("False")
                 && pod.at("/metadata/labels").has(Labels.NODE_SET);
@@ -597,18 +597,18 @@ final class TrimRules {
      * managedFields entry, which the SDK uses for its comparison.
      */
     private static KindRule serverSideApplyRule(
-            BiPredicate<JsonNode, JsonNode> owners, Fields content, int budgetBytes) {
-        return serverSideApplyRule(owners, content, KEPT_LABELS, KEPT_ANNOTATIONS, budgetBytes);
+            BiPredicate<JsonNode, JsonNode> ownerFilter, Fields content, int budgetBytes) {
+        return serverSideApplyRule(ownerFilter, content, KEPT_LABELS, KEPT_ANNOTATIONS, budgetBytes);
     }
 
     private static KindRule serverSideApplyRule(
-            BiPredicate<JsonNode, JsonNode> owners, Fields content, Shape labels, Shape annotations, int budgetBytes) {
+            BiPredicate<JsonNode, JsonNode> ownerFilter, Fields content, Shape labels, Shape annotations, int budgetBytes) {
         Shape managed = items(
                         1, fields().with(SHORT_SCALAR, "manager", "operation").andOtherFields())
                 .where((entry, _) ->
                         OPERATOR_FIELD_MANAGERS.contains(entry.path("manager").asText())
                                 && entry.path("operation").asText().equals("Apply"));
-        Fields metadata = metadataFields(items(1, OWNER_REFERENCE_FIELDS).where(owners))
+        Fields metadata = metadataFields(items(1, OWNER_REFERENCE_FIELDS).where(ownerFilter))
                 .with(labels, "labels")
                 .with(annotations, "annotations")
                 .with(managed, "managedFields");
@@ -632,9 +632,9 @@ final class TrimRules {
                 .with(owner, "ownerReferences");
     }
 
-    private static BiConsumer<ObjectNode, Set<String>> markIfTruncated(String part) {
+    private static BiConsumer<ObjectNode, Set<String>> markIfTruncated(String topLevelField) {
         return (resource, truncatedFields) -> {
-            if (truncatedFields.contains(part)) {
+            if (truncatedFields.contains(topLevelField)) {
                 markTruncated(resource);
             }
         };
