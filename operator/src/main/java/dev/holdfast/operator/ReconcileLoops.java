@@ -173,7 +173,7 @@ final class ReconcileLoops implements AutoCloseable {
 
         @Override
         public long cacheOutageCount() {
-            return watchTracker.outageCount();
+            return watchTracker.recoveredOutageCount();
         }
 
         @Override

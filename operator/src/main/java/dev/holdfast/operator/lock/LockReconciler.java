@@ -97,7 +97,7 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
                 nodeSetSettings,
                 clusterRedisNodesLookup,
                 sharedSets,
-                new NodeSetMigration(new LeaseExpiryWait(nanoClock, watchTracker::outageCount)));
+                new NodeSetMigration(new LeaseExpiryWait(nanoClock, watchTracker::recoveredOutageCount)));
         this.eventSources =
                 new LockEventSources(client, wallClock, nanoClock, nodeSetSettings, choice, sharedSets, lockAdmin);
         this.locksWhoseHolderHasNoLiveWorker = new ResourceCounter<>(eventSources::hasHolderWithoutLiveWorker);
@@ -105,7 +105,7 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
                 wallClock,
                 choice,
                 sharedSets,
-                new ShardMigration(new LeaseExpiryWait(nanoClock, watchTracker::outageCount)),
+                new ShardMigration(new LeaseExpiryWait(nanoClock, watchTracker::recoveredOutageCount)),
                 new PauseController(lockAdmin, patches, nanoClock),
                 lockAdmin,
                 nodeSetSettings,

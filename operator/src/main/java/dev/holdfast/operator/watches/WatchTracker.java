@@ -42,7 +42,7 @@ public final class WatchTracker {
 
     private final LongSupplier nanoClock;
     private final List<TrackedWatch> watches = new ArrayList<>();
-    private long outageCount;
+    private long recoveredOutageCount;
     private List<String> lastLoggedStalePaths = List.of();
 
     public WatchTracker(LongSupplier nanoClock) {
@@ -71,7 +71,7 @@ public final class WatchTracker {
         void confirmDeliveredUpTo(long timeNanos) {
             synchronized (WatchTracker.this) {
                 if (timeNanos - eventReplayEndNanos >= 0 && timeNanos - eventsDeliveredUpToNanos > 0) {
-                    outageCount += isStale() ? 1 : 0;
+                    recoveredOutageCount += isStale() ? 1 : 0;
                     eventsDeliveredUpToNanos = timeNanos;
                 }
             }
@@ -159,8 +159,8 @@ public final class WatchTracker {
     /**
      * Returns how often a stale watch has recovered. The count increases before the caches are reported current again.
      */
-    public synchronized long outageCount() {
-        return outageCount;
+    public synchronized long recoveredOutageCount() {
+        return recoveredOutageCount;
     }
 
     /** Pings all watches now, instead of at their next tick within two seconds. Does not block. */

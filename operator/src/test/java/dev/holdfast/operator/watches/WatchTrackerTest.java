@@ -45,7 +45,7 @@ class WatchTrackerTest {
         pass(1);
         resumed.confirmDeliveredUpTo(now);
         assertThat(watchTracker.areCurrent()).isTrue();
-        assertThat(watchTracker.outageCount()).isEqualTo(1);
+        assertThat(watchTracker.recoveredOutageCount()).isEqualTo(1);
     }
 
     @Test
@@ -58,7 +58,7 @@ class WatchTrackerTest {
         assertThat(watchTracker.areCurrent()).isTrue();
 
         resumed.confirmDeliveredUpTo(now);
-        assertThat(watchTracker.outageCount()).isZero();
+        assertThat(watchTracker.recoveredOutageCount()).isZero();
     }
 
     @Test
