@@ -77,8 +77,8 @@ enum ComputeResource {
     }
 
     /** Returns this resource's amount in a map of requests or limits. */
-    Optional<Long> amountIn(@Nullable Map<String, Quantity> list) {
-        return quantityText(list).flatMap(this::parse);
+    Optional<Long> amountIn(@Nullable Map<String, Quantity> quantitiesByResource) {
+        return quantityText(quantitiesByResource).flatMap(this::parse);
     }
 
     /** Returns this resource's request, or its limit if there is no request, as Kubernetes defaults it. */
@@ -93,12 +93,12 @@ enum ComputeResource {
     }
 
     /** Returns this resource's entry in a LimitRange's {@code maxLimitRequestRatio}, in thousandths. */
-    Optional<Long> maxLimitRequestRatioIn(@Nullable Map<String, Quantity> list) {
-        return quantityText(list).flatMap(text -> parseScaled(text, 3));
+    Optional<Long> maxLimitRequestRatioIn(@Nullable Map<String, Quantity> quantitiesByResource) {
+        return quantityText(quantitiesByResource).flatMap(text -> parseScaled(text, 3));
     }
 
-    private Optional<String> quantityText(@Nullable Map<String, Quantity> list) {
-        return Optional.ofNullable(list).map(all -> all.get(resourceName)).map(Quantity::toString);
+    private Optional<String> quantityText(@Nullable Map<String, Quantity> quantitiesByResource) {
+        return Optional.ofNullable(quantitiesByResource).map(all -> all.get(resourceName)).map(Quantity::toString);
     }
 
     private static Optional<Long> parseScaled(String text, int decimalShift) {

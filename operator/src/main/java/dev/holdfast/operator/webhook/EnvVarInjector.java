@@ -69,12 +69,12 @@ record EnvVarInjector(SidecarPorts ports, ProxyBypass proxyBypass) {
      * created instead.
      */
     private static void insert(
-            String path, int index, EnvVar variable, List<EnvVar> present, List<PatchOperation> patch) {
+            String path, int index, EnvVar variable, List<EnvVar> existingVariables, List<PatchOperation> patch) {
         patch.add(
-                present.isEmpty()
+                existingVariables.isEmpty()
                         ? new PatchOperation(path, List.of(variable))
-                        : new PatchOperation(path + '/' + (index == present.size() ? "-" : index), variable));
-        present.add(index, variable);
+                        : new PatchOperation(path + '/' + (index == existingVariables.size() ? "-" : index), variable));
+        existingVariables.add(index, variable);
     }
 
     private static int lastIndexOf(String name, List<EnvVar> variables) {

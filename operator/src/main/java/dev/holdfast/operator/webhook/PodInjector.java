@@ -42,11 +42,11 @@ final class PodInjector {
 
     /**
      * How many times to look again for a node set that is about to be created. At intervals of {@link
-     * #NODE_SET_LOOKUP_INTERVAL}, this takes half of the decision timeout.
+     * #NODE_SET_LOOKUP_RETRY_DELAY}, this takes half of the decision timeout.
      */
     private static final int NODE_SET_LOOKUP_RETRIES = 8;
 
-    private static final Duration NODE_SET_LOOKUP_INTERVAL = Duration.ofMillis(250);
+    private static final Duration NODE_SET_LOOKUP_RETRY_DELAY = Duration.ofMillis(250);
 
     private final InjectionSettings settings;
     private final ClusterLookup lookup;
@@ -227,7 +227,7 @@ final class PodInjector {
         Optional<RedisNodeSet> set = lookup.find(RedisNodeSet.class, namespace, name);
         for (int attempt = 0; isBeingCreated && set.isEmpty() && attempt < NODE_SET_LOOKUP_RETRIES; attempt++) {
             try {
-                Thread.sleep(NODE_SET_LOOKUP_INTERVAL);
+                Thread.sleep(NODE_SET_LOOKUP_RETRY_DELAY);
             } catch (InterruptedException _) {
                 Thread.currentThread().interrupt();
                 break;

@@ -304,9 +304,9 @@ final class PodRejections {
      * sidecar keeps the Redis nodes that it started with. A Secret that is owned by an earlier lock of this namespace
      * is accepted, because users reapply a lock together with its pods.
      */
-    static void checkLockSecretNotRestored(Pod pod, String namespace, String lock, Optional<Secret> configuration)
+    static void checkLockSecretNotRestored(Pod pod, String namespace, String lock, Optional<Secret> lockSecret)
             throws PodRejectedException {
-        if (configuration
+        if (lockSecret
                 .filter(secret -> isRestoredFromBackup(secret, namespace, lock))
                 .isPresent()) {
             throw new PodRejectedException(
@@ -338,11 +338,11 @@ final class PodRejections {
      * the owner. The Secret therefore also counts as restored while the node set has no status yet or reports {@code
      * ClusterNameTaken}, as a restored node set does.
      */
-    static void checkSharedLockSecretNotRestored(DistributedLock lock, RedisNodeSet set, Optional<Secret> configuration)
+    static void checkSharedLockSecretNotRestored(DistributedLock lock, RedisNodeSet set, Optional<Secret> lockSecret)
             throws PodRejectedException {
         boolean mayBeTaken = set.getStatus() == null
                 || set.getStatus().conditions().stream().anyMatch(it -> "ClusterNameTaken".equals(it.getReason()));
-        if (configuration
+        if (lockSecret
                 .filter(secret -> mayBeTaken || !secret.hasOwnerReferenceFor(lock))
                 .isPresent()) {
             throw new PodRejectedException(

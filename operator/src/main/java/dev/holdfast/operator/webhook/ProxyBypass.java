@@ -92,23 +92,23 @@ final class ProxyBypass {
         return added;
     }
 
-    private static boolean isSet(String name, Map<String, ValueKind> known) {
-        return known.getOrDefault(name, ValueKind.EMPTY) != ValueKind.EMPTY;
+    private static boolean isSet(String name, Map<String, ValueKind> kindsByVariable) {
+        return kindsByVariable.getOrDefault(name, ValueKind.EMPTY) != ValueKind.EMPTY;
     }
 
-    private static boolean hasProxyVariableInSameLetterCase(String list, Map<String, ValueKind> known) {
+    private static boolean hasProxyVariableInSameLetterCase(String noProxyVariableName, Map<String, ValueKind> kindsByVariable) {
         return ProxyVariableSource.PROXY_VARIABLES.stream()
-                .anyMatch(proxy -> isSet(proxy, known) && proxy.endsWith("proxy") == list.endsWith("proxy"));
+                .anyMatch(proxy -> isSet(proxy, kindsByVariable) && proxy.endsWith("proxy") == noProxyVariableName.endsWith("proxy"));
     }
 
     private static String variableReference(String name) {
         return "$(" + name + ')';
     }
 
-    private ValueKind classify(EnvVar variable, Map<String, ValueKind> earlier) {
+    private ValueKind classify(EnvVar variable, Map<String, ValueKind> earlierVariables) {
         EnvVarSource from = variable.getValueFrom();
         if (from == null) {
-            return classify(Objects.requireNonNullElse(variable.getValue(), ""), earlier);
+            return classify(Objects.requireNonNullElse(variable.getValue(), ""), earlierVariables);
         }
         Optional<String> value = Optional.empty();
         if (from.getConfigMapKeyRef() != null) {
@@ -124,16 +124,16 @@ final class ProxyBypass {
     /**
      * Classifies a literal value.
      *
-     * @param earlier the variables that the value may reference
+     * @param earlierVariables the variables that the value may reference
      */
-    private static ValueKind classify(String value, Map<String, ValueKind> earlier) {
+    private static ValueKind classify(String value, Map<String, ValueKind> earlierVariables) {
         if (value.isBlank()) {
             return ValueKind.EMPTY;
         }
         List<String> enough = Stream.concat(
                         Stream.of(LOOPBACK),
                         ProxyVariableSource.NO_PROXY_VARIABLES.stream()
-                                .filter(list -> earlier.get(list) == ValueKind.EXCLUDES_LOOPBACK)
+                                .filter(list -> earlierVariables.get(list) == ValueKind.EXCLUDES_LOOPBACK)
                                 .map(ProxyBypass::variableReference))
                 .toList();
         boolean bypasses = value.strip().equals("*")

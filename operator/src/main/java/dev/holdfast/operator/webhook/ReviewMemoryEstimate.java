@@ -19,12 +19,12 @@ sealed interface ReviewMemoryEstimate {
      * The limit on the total number of containers, volumes and other entries in the pod spec's lists. It is far above
      * that of any real pod.
      */
-    int MAX_POD_LIST_ENTRIES = 5000;
+    int MAX_POD_SPEC_LIST_ENTRIES = 5000;
 
     /**
      * The JSON nesting depth of an entry in a pod spec's list, such as a container: review, request, pod, spec, list.
      */
-    int POD_LIST_ENTRY_DEPTH = 5;
+    int POD_SPEC_LIST_ENTRY_JSON_DEPTH = 5;
 
     /** Heap bytes for each byte of the body: the raw bytes, the parser's characters and the resulting strings. */
     int HEAP_BYTES_PER_BODY_BYTE = 5;
@@ -33,7 +33,7 @@ sealed interface ReviewMemoryEstimate {
     int HEAP_BYTES_PER_OBJECT = 600;
 
     int HEAP_BYTES_PER_FIELD = 200;
-    int HEAP_BYTES_PER_LIST_ENTRY = 2500;
+    int HEAP_BYTES_PER_POD_SPEC_LIST_ENTRY = 2500;
 
     /** Estimates the memory for a request body, and consumes the buffer. */
     static ReviewMemoryEstimate of(ByteBuffer body) {
@@ -52,7 +52,7 @@ sealed interface ReviewMemoryEstimate {
             } else if (next == '"') {
                 inString = true;
             } else if (next == '{' || next == '[') {
-                entries += depth == POD_LIST_ENTRY_DEPTH ? 1 : 0;
+                entries += depth == POD_SPEC_LIST_ENTRY_JSON_DEPTH ? 1 : 0;
                 depth++;
                 memoryBytes += HEAP_BYTES_PER_OBJECT;
             } else if (next == '}' || next == ']') {
@@ -61,10 +61,10 @@ sealed interface ReviewMemoryEstimate {
                 memoryBytes += HEAP_BYTES_PER_FIELD;
             }
         }
-        return entries > MAX_POD_LIST_ENTRIES
-                ? new Rejected("a pod has at most " + MAX_POD_LIST_ENTRIES
+        return entries > MAX_POD_SPEC_LIST_ENTRIES
+                ? new Rejected("a pod has at most " + MAX_POD_SPEC_LIST_ENTRIES
                         + " containers, volumes and similar entries together")
-                : new Accepted(Math.min(MAX_MEMORY_BYTES, memoryBytes + (long) HEAP_BYTES_PER_LIST_ENTRY * entries));
+                : new Accepted(Math.min(MAX_MEMORY_BYTES, memoryBytes + (long) HEAP_BYTES_PER_POD_SPEC_LIST_ENTRY * entries));
     }
 
     /** The review can be processed, and needs an estimated {@code memoryBytes} bytes, at most {@link #MAX_MEMORY_BYTES}. */

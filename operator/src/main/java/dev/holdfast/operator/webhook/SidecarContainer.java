@@ -88,10 +88,10 @@ final class SidecarContainer {
      * working directory selects the options, because older images simply ignore it. An environment variable would make
      * the JVM print a log line that is not JSON.
      */
-    static Container withJvmOptionsForElections(Container sidecar, int elections) {
+    static Container withJvmOptionsForElections(Container sidecar, int electionCount) {
         return new ContainerBuilder(sidecar)
                 .withWorkingDir("/app/profiles/"
-                        + (elections < MANY_ELECTIONS_JVM_PROFILE_THRESHOLD ? "elections" : "many-elections"))
+                        + (electionCount < MANY_ELECTIONS_JVM_PROFILE_THRESHOLD ? "elections" : "many-elections"))
                 .build();
     }
 

@@ -159,8 +159,8 @@ record SidecarPorts(int apiPort, int healthPort) {
     /**
      * Returns a copy of the sidecar container with these ports in its variables, port list, probes and preStop hook.
      */
-    Container applyTo(Container manifest) {
-        Container sidecar = new ContainerBuilder(manifest)
+    Container applyTo(Container template) {
+        Container sidecar = new ContainerBuilder(template)
                 .editMatchingEnv(variable -> SidecarVariables.PORT.equals(variable.getName()))
                 .withValue(Integer.toString(apiPort))
                 .endEnv()

@@ -143,7 +143,7 @@ final class SidecarResources {
         }
         long request = limitRangeConstraints.clamp(wanted.get());
         Optional<Long> limit =
-                limitFromAnnotation.isPresent() ? limitFromAnnotation.map(AnnotatedAmount::amount) : limitFor(request);
+                limitFromAnnotation.isPresent() ? limitFromAnnotation.map(AnnotatedAmount::amount) : defaultLimitForRequest(request);
         if (limit.isPresent()) {
             if (requestFromAnnotation.isPresent()) {
                 requireRequestFitsLimit(requestFromAnnotation.get(), limit.get());
@@ -160,7 +160,7 @@ final class SidecarResources {
     }
 
     /** Returns the sidecar's limit if no annotation sets one, or empty if it needs no limit. */
-    private Optional<Long> limitFor(long request) throws PodRejectedException {
+    private Optional<Long> defaultLimitForRequest(long request) throws PodRejectedException {
         Optional<Long> ofChart = resource.amountIn(chartResources.getLimits());
         if (ofChart.isPresent() && limitRangeConstraints.max() < Math.min(ofChart.get(), resource.minLimit)) {
             throw PodRejections.limitRangeMaxTooLow(limitRangeConstraints, resource);
@@ -215,19 +215,19 @@ final class SidecarResources {
      * pod's QoS class.
      *
      * @param chartResources the sidecar resources that were configured, before they were adjusted to this pod
-     * @param chosen the resources that the sidecar actually gets
+     * @param sidecarResources the resources that the sidecar actually gets
      */
     static List<String> warnings(
-            Pod pod, ResourceRequirements chartResources, ResourceRequirements chosen, List<LimitRange> ranges) {
+            Pod pod, ResourceRequirements chartResources, ResourceRequirements sidecarResources, List<LimitRange> ranges) {
         List<String> warnings = new ArrayList<>();
         for (ComputeResource resource : ComputeResource.values()) {
             long room = new PodLevelResources(pod.getSpec(), resource).remainingRequestBudgetForSidecars();
             long usual = Math.min(
                     resource.requestIn(chartResources).orElse(0L),
-                    resource.limitIn(chosen).orElse(ComputeResource.UNLIMITED));
+                    resource.limitIn(sidecarResources).orElse(ComputeResource.UNLIMITED));
             // A LimitRange may have raised the chosen request above the pod-level headroom. The API server then rejects
             // the pod, so warn about that too.
-            long wanted = Math.max(usual, resource.requestIn(chosen).orElse(0L));
+            long wanted = Math.max(usual, resource.requestIn(sidecarResources).orElse(0L));
             if (room < wanted
                     && SidecarAnnotation.of(pod, resource.requestAnnotation).isEmpty()) {
                 warnings.add("spec.resources leaves the Holdfast sidecar " + resource.format(room) + " of the "
@@ -241,7 +241,7 @@ final class SidecarResources {
                 .ifPresent(limit -> warnings.add("spec.resources limits this pod to " + memory.format(limit)
                         + " of memory, but the Holdfast sidecar alone needs a limit of "
                         + memory.format(memory.minLimit) + "; raise it"));
-        if (hasGuaranteedQosFromContainers(pod.getSpec()) && !mayHaveGuaranteedQos(chosen, ranges)) {
+        if (hasGuaranteedQosFromContainers(pod.getSpec()) && !mayHaveGuaranteedQos(sidecarResources, ranges)) {
             warnings.add("the Holdfast sidecar changes this pod's QoS class from Guaranteed to Burstable; set the"
                     + " annotations holdfast.dev/sidecar-{cpu,memory}-{request,limit}, with equal requests and limits");
         }
