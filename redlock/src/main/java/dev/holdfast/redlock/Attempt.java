@@ -127,7 +127,7 @@ final class Attempt {
 
     private void checkOutcomeIfUndecided(Tick now) {
         if (!isOutcomeDecided) {
-            checkOutcome(now);
+            commitTokenAndDecideOutcome(now);
             if (isOutcomeDecided) {
                 attemptLimiter.onAttemptDecided();
             }
@@ -197,10 +197,10 @@ final class Attempt {
         nodeFaults.add(new NodeFault(engine.address(node), reason));
     }
 
-    private void checkOutcome(Tick now) {
+    private void commitTokenAndDecideOutcome(Tick now) {
         int quorum = engine.quorum;
         if (chosenFencingToken == 0 && countVotes(Vote.GRANTED) >= quorum) {
-            chooseToken();
+            chooseAndCommitToken();
         }
         int committed = countVotes(Vote.COMMITTED);
         if (committed >= quorum) {
@@ -240,12 +240,12 @@ final class Attempt {
      * Whether competing attempts have split the nodes' votes, so that this one could reach a quorum only with a node
      * that seems to be down. The attempt then gives up at once, instead of waiting for that node's timeout.
      */
-    private boolean isVoteSplit(int possible) {
+    private boolean isVoteSplit(int maxPossibleVotes) {
         int unlikely = 0;
         for (int node = 0; node < votes.length && nodesHeldByOthersCount > 0; node++) {
             unlikely += votes[node] == Vote.PENDING && engine.isFailing(node) ? 1 : 0;
         }
-        return possible - unlikely < engine.quorum;
+        return maxPossibleVotes - unlikely < engine.quorum;
     }
 
     /**
@@ -266,7 +266,7 @@ final class Attempt {
         return new Acquisition.NoQuorum(0, engine.quorum, List.copyOf(all));
     }
 
-    private void chooseToken() {
+    private void chooseAndCommitToken() {
         for (int node = 0; node < votes.length; node++) {
             chosenFencingToken = votes[node] == Vote.GRANTED
                     ? Math.max(chosenFencingToken, grantedTokens[node])
@@ -309,18 +309,18 @@ final class Attempt {
 
     /**
      * Returns why the lock is unavailable: another process holds it, or it is still blocked after
-     * {@link Lease#releaseAndKeep}. Empty if the observations since {@code from} show neither.
+     * {@link Lease#releaseAndKeep}. Empty if the observations since {@code ignoreObservationsBefore} show neither.
      */
-    static Optional<Acquisition> determineRefusal(Engine engine, RecordWatch watch, Tick from, Duration retryAfter) {
+    static Optional<Acquisition> determineRefusal(Engine engine, RecordWatch watch, Tick ignoreObservationsBefore, Duration retryAfter) {
         Optional<Acquisition> held =
-                watch.holder(from).map(holder -> new Acquisition.HeldByAnother(holder, retryAfter));
-        long kept = watch.remainingKeepForMillis(from, engine.environment.wallMicros() / 1000);
+                watch.holder(ignoreObservationsBefore).map(holder -> new Acquisition.HeldByAnother(holder, retryAfter));
+        long kept = watch.remainingKeepForMillis(ignoreObservationsBefore, engine.environment.wallMicros() / 1000);
         return held.isPresent() || kept == 0 || retryAfter.isZero()
                 ? held
                 : Optional.of(new Acquisition.Kept(Duration.ofMillis(kept)));
     }
 
-    private void releaseAndRefuse(Acquisition why, Tick now) {
+    private void releaseAndRefuse(Acquisition refusal, Tick now) {
         isOutcomeDecided = true;
         BitSet nodesToRelease = new BitSet();
         for (int node = 0; node < votes.length; node++) {
@@ -328,7 +328,7 @@ final class Attempt {
             nodesToRelease.set(node, votes[node] != Vote.NOT_GRANTED || grantedTokens[node] != 0);
         }
         claim.release(nodesToRelease, 0, Departure.UNREPORTED, "", _ -> {});
-        onRefused.accept(why, now.mostSince(startedAt));
+        onRefused.accept(refusal, now.mostSince(startedAt));
     }
 
     private int countVotes(Vote kind) {

@@ -170,19 +170,19 @@ final class Claim {
      * Cancels the acknowledgements of external Redis servers that have been replaced, according to the member list that
      * came with this voter's reply. Returns whether there were any.
      */
-    private boolean cancelVotesOfReplacedServers(Voter voter, @Nullable Acknowledgement[] all, Tick now) {
+    private boolean cancelVotesOfReplacedServers(Voter voter, @Nullable Acknowledgement[] acknowledgementsByNode, Tick now) {
         boolean cancels = false;
-        for (int node = 0; node < all.length; node++) {
-            if (doesWitnessReportServerReplaced(voter, voterIfUnexpired(all[node], now))) {
-                all[node] = new Acknowledgement(now, 0, null);
+        for (int node = 0; node < acknowledgementsByNode.length; node++) {
+            if (doesWitnessReportServerReplaced(voter, voterIfUnexpired(acknowledgementsByNode[node], now))) {
+                acknowledgementsByNode[node] = new Acknowledgement(now, 0, null);
                 cancels = true;
             }
         }
         return cancels;
     }
 
-    private boolean isReplaced(Voter voter, @Nullable Acknowledgement[] all, Tick now) {
-        return Arrays.stream(all)
+    private boolean isReplaced(Voter voter, @Nullable Acknowledgement[] acknowledgementsByNode, Tick now) {
+        return Arrays.stream(acknowledgementsByNode)
                 .anyMatch(other -> doesWitnessReportServerReplaced(voterIfUnexpired(other, now), voter));
     }
 
@@ -229,17 +229,17 @@ final class Claim {
     }
 
     /**
-     * Returns the nanoseconds for which at least {@code needed} nodes' acknowledgements stay valid; 0 or less if too
+     * Returns the nanoseconds for which at least {@code requiredAcknowledgements} nodes' acknowledgements stay valid; 0 or less if too
      * few are valid.
      */
-    long remainingValidityNanos(Tick now, int needed) {
+    long remainingValidityNanos(Tick now, int requiredAcknowledgements) {
         @Nullable Acknowledgement[] all = acknowledgements;
         long[] left = new long[all.length];
         for (int node = 0; node < all.length; node++) {
             left[node] = remainingValidityNanos(all[node], now);
         }
         Arrays.sort(left);
-        return left[left.length - needed];
+        return left[left.length - requiredAcknowledgements];
     }
 
     /**
@@ -250,10 +250,10 @@ final class Claim {
         return remainingValidityNanos(acknowledgements[node], now);
     }
 
-    private long remainingValidityNanos(@Nullable Acknowledgement of, Tick now) {
-        return of == null
+    private long remainingValidityNanos(@Nullable Acknowledgement acknowledgement, Tick now) {
+        return acknowledgement == null
                 ? Long.MIN_VALUE
-                : of.validityNanos() - engine.rules.elapsedNanosOnHoldersFastestClock(of.sentAt(), now);
+                : acknowledgement.validityNanos() - engine.rules.elapsedNanosOnHoldersFastestClock(acknowledgement.sentAt(), now);
     }
 
     /**

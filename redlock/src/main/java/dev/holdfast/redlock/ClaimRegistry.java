@@ -192,12 +192,12 @@ final class ClaimRegistry {
 
     private void completeDrainIfDone() {
         if (draining && unreleasedAttemptIds.isEmpty()) {
-            completeDrainFuture();
+            forceCompleteDrain();
         }
     }
 
     /** Completes the future of {@link #drain}, because no more releases will follow. */
-    void completeDrainFuture() {
+    void forceCompleteDrain() {
         engine.runCallback(() -> drained.complete(null));
     }
 

@@ -61,12 +61,12 @@ final class ContenderContext {
     }
 
     /** Returns the cached observations of earlier contenders for this lock, or the given watch if there are none. */
-    RecordWatch cachedWatchOrDefault(String lock, RecordWatch otherwise) {
-        return recordWatchesBySlotName.getOrDefault(lock, otherwise);
+    RecordWatch cachedWatchOrDefault(String slotName, RecordWatch otherwise) {
+        return recordWatchesBySlotName.getOrDefault(slotName, otherwise);
     }
 
     /** Caches the watch for later contenders, or evicts the cached one if the lock is free on all nodes. */
-    void cacheWatch(String lock, RecordWatch watch) {
+    void cacheWatchOrEvictIfFree(String lock, RecordWatch watch) {
         if (watch.isTakenOnAnyNode()) {
             recordWatchesBySlotName.put(lock, watch);
         } else {
@@ -83,7 +83,7 @@ final class ContenderContext {
                 if (reply instanceof Reply.Observed seen) {
                     RecordWatch watch = cachedWatchOrDefault(lock, first);
                     watch.recordObservation(at, seen.record(), seen.number(), engine.now());
-                    cacheWatch(lock, watch);
+                    cacheWatchOrEvictIfFree(lock, watch);
                 }
             });
         }

@@ -234,14 +234,14 @@ final class Engine {
         scheduleRequestFlush();
     }
 
-    private void sendToExternalNode(ExternalServerTracker all, int node, Request request, Consumer<Reply> onReply) {
-        if (all.deferUntilFirstProbe(node, () -> send(node, request, onReply))) {
+    private void sendToExternalNode(ExternalServerTracker serverTracker, int node, Request request, Consumer<Reply> onReply) {
+        if (serverTracker.deferUntilFirstProbe(node, () -> send(node, request, onReply))) {
             onNodeStatusMayHaveChanged.accept(node); // Triggers the first probe if the engine has not been started.
             return;
         }
         Tick sent = now();
         boolean isVote = countsTowardsLockQuorum(request);
-        String noVoteReason = isVote ? all.noVoteReason(node, sent) : "";
+        String noVoteReason = isVote ? serverTracker.noVoteReason(node, sent) : "";
         if (!noVoteReason.isEmpty()) {
             Reply refusal = new Reply.NoVote(noVoteReason);
             runAfterTask(() -> replyObserver.onReply(node, request, refusal, 0));
@@ -255,14 +255,14 @@ final class Engine {
             replyObserver.onReply(node, request, reply, responseNanos);
             run(() -> {
                 congestionMonitor.onReply(node, reply, responseNanos, received);
-                boolean counts = voter.map(all::recordVoterAndCheckIfExpected).orElse(true) || !isVote;
+                boolean counts = voter.map(serverTracker::recordVoterAndCheckIfExpected).orElse(true) || !isVote;
                 // A reply from an unexpected server must not count. Report it as Unreachable instead of NoVote, because
                 // that server has executed the request, and the caller must still send it a release.
                 deliverReply(node, counts ? reply : new Reply.Unreachable("another server answered"), onReply);
                 if (voter.isPresent()
                         && !voter.get()
                                 .members()
-                                .equals(all.probeResults().probeResultAt(node).members())) {
+                                .equals(serverTracker.probeResults().probeResultAt(node).members())) {
                     onNodeStatusMayHaveChanged.accept(node);
                 }
             });
@@ -374,9 +374,9 @@ final class Engine {
         onReply.accept(reply);
     }
 
-    private void recordSeenToken(long number) {
+    private void recordSeenToken(long token) {
         assert inTask();
-        greatestSeenToken = Math.max(greatestSeenToken, number);
+        greatestSeenToken = Math.max(greatestSeenToken, token);
     }
 
     /**

@@ -28,7 +28,7 @@ final class LeaseRenewer {
     private final Listener listener;
     private final RequestBatcher.BatchableTask batchedRenewalTask;
     private final Runnable shortenLeaseForProcessExit = this::shortenLeaseForProcessExit;
-    private final Runnable renewalRetryCallback = this::onTimer;
+    private final Runnable missedRenewalRetryCallback = this::onTimer;
     private Environment.@Nullable Timer timer;
     private Tick lastPeriodicRenewalAt;
 
@@ -107,7 +107,7 @@ final class LeaseRenewer {
 
     void stop() {
         engine.processExitDeadline.removeListener(shortenLeaseForProcessExit);
-        engine.renewalRetries.remove(renewalRetryCallback);
+        engine.renewalRetries.remove(missedRenewalRetryCallback);
         batchedRenewalTask.cancel();
         if (timer != null) {
             timer.cancel();
@@ -351,7 +351,7 @@ final class LeaseRenewer {
         private void recordFault(int node, String reason) {
             nodeFaults.add(new NodeFault(engine.address(node), reason));
             if (!state.hasEnded()) {
-                engine.renewalRetries.add(renewalRetryCallback);
+                engine.renewalRetries.add(missedRenewalRetryCallback);
             }
         }
 

@@ -78,7 +78,7 @@ final class LeaseResumption {
         Claim claim = new Claim(engine, contenderContext.claimRegistry, lock, saved);
         LeaseState state = new LeaseState(engine, claim, saved.token());
         Tick now = engine.now();
-        if (!saved.hasNoFutureTimestamps(now) || LeaseRenewer.hasExpired(engine, state, now)) {
+        if (!saved.hasNoFutureAcknowledgements(now) || LeaseRenewer.hasExpired(engine, state, now)) {
             loadedLease.fileEntry().erase();
             return Optional.empty();
         }

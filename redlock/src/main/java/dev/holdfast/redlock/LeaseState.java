@@ -272,7 +272,7 @@ final class LeaseState {
     }
 
     /** Ends the lease, first in the file and then in memory. Returns false if it had already ended. */
-    synchronized boolean end(Ending how, long keepForMillis) {
+    synchronized boolean end(Ending ending, long keepForMillis) {
         if (hasEnded()) {
             return false;
         }
@@ -287,7 +287,7 @@ final class LeaseState {
             own.erase();
         }
         grantedValidity = grantedValidity.nonExtendable();
-        endReason = how;
+        endReason = ending;
         return true;
     }
 
@@ -320,7 +320,7 @@ final class LeaseState {
      * state.
      */
     private boolean writeToFile(
-            GrantedValidity given, @Nullable Acknowledgement[] acknowledged, Optional<Tick> keptUntil) {
+            GrantedValidity validityToSave, @Nullable Acknowledgement[] acknowledgementsToSave, Optional<Tick> keptUntil) {
         LeaseFile.FileEntry own = fileEntry;
         if (own == null || (!isResumable && keptUntil.isEmpty())) {
             return !isLeftToNextProcess();
@@ -336,8 +336,8 @@ final class LeaseState {
                 claim.timing.lease(),
                 timing.lease(),
                 heldSince,
-                given,
-                backdateAcknowledgementsToExpiry(acknowledged),
+                validityToSave,
+                backdateAcknowledgementsToExpiry(acknowledgementsToSave),
                 keptUntil,
                 callerStateForNextProcess);
         return own.write(state.toBytes());

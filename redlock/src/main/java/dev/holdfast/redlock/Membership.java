@@ -341,13 +341,13 @@ final class Membership {
      * that were issued until then. Once the quarantine has ended, this also triggers a new probe of each node whose
      * last probe is too old.
      */
-    private int countNodesProbedAfterQuarantine(Tick begin, long quarantine, List<Integer> nodes) {
+    private int countNodesProbedAfterQuarantine(Tick quarantineStart, long quarantineNanos, List<Integer> nodes) {
         double drift = engine.environment.drift();
         int after = 0;
         for (int node : nodes) {
-            if (rules.isQuarantineOver(begin, nodeStates.get(node).lastProbeSentAt, quarantine, drift)) {
+            if (rules.isQuarantineOver(quarantineStart, nodeStates.get(node).lastProbeSentAt, quarantineNanos, drift)) {
                 after++;
-            } else if (rules.isQuarantineOver(begin, engine.now(), quarantine, drift)) {
+            } else if (rules.isQuarantineOver(quarantineStart, engine.now(), quarantineNanos, drift)) {
                 probeNow.accept(node);
             }
         }

@@ -325,13 +325,13 @@ final class Quarantine {
         recovery.isReadingTokensOfOtherNodes = false;
     }
 
-    private void endQuarantine(TrackedNode node, DataLossRecovery recovery, long leadMicros) {
+    private void endQuarantine(TrackedNode node, DataLossRecovery recovery, long tokenFloorLeadMicros) {
         long read = recovery.greatestTokenByNode.values().stream()
                 .mapToLong(Long::longValue)
                 .max()
                 .orElse(0);
         Reply.Forgotten dataLoss = recovery.dataLoss;
-        long floor = rules.tokenFloor(read, dataLoss.max(), environment.wallMicros() + leadMicros);
+        long floor = rules.tokenFloor(read, dataLoss.max(), environment.wallMicros() + tokenFloorLeadMicros);
         long longest = engine.maxLeaseDuration.toMillis();
         engine.send(
                 node.index,

@@ -40,11 +40,11 @@ final class QueueReader {
     }
 
     /** Whether a waiter with a higher priority is queued. See {@link Redlock#isBetterWaiting}. */
-    CompletableFuture<Boolean> hasHigherPriorityWaiter(String slotName, Standing than) {
+    CompletableFuture<Boolean> hasHigherPriorityWaiter(String slotName, Standing referencePriority) {
         return hasWaitersAhead(
                 slotName,
                 claimRegistry.dummyWaiterIdForRankQuery(
-                        than.queuePositionBehindHigherPriorities(engine.environment.wallMicros())),
+                        referencePriority.queuePositionBehindHigherPriorities(engine.environment.wallMicros())),
                 1);
     }
 

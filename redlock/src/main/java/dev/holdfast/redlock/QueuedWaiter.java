@@ -224,7 +224,7 @@ final class QueuedWaiter implements LocalWaitQueue.Waiter {
      * Returns the lock's holder. A waiter that is only in the local queue does not observe the Redis nodes, so it gets
      * the holder that this queue has cached. Any other waiter gets the given holder. Thread-safe.
      */
-    Optional<Holder> cachedHolderOr(Optional<Holder> observed) {
+    Optional<Holder> localQueueHolderOr(Optional<Holder> observed) {
         LocalWaitQueue in = localQueue;
         return in == null || isInRedisQueue ? observed : in.holder();
     }
@@ -308,14 +308,14 @@ final class QueuedWaiter implements LocalWaitQueue.Waiter {
      * lock. After that poll, the waiter subscribes again if few waiters are left ahead. It also does so if the queue
      * has not moved, because the waiters ahead may be gone.
      *
-     * @param handover the recent time from one holder to the next, in nanoseconds
+     * @param handOverIntervalNanos the recent time from one holder to the next, in nanoseconds
      */
-    private void schedulePollWhileUnsubscribed(long handover) {
+    private void schedulePollWhileUnsubscribed(long handOverIntervalNanos) {
         int before = rank();
         long interval = Math.min(
                 before
                         * Math.clamp(
-                                handover / 2,
+                                handOverIntervalNanos / 2,
                                 ATTEMPT_DELAY_PER_QUEUE_RANK_NANOS / 2,
                                 ATTEMPT_DELAY_PER_QUEUE_RANK_NANOS),
                 MAX_RANK_DELAY_NANOS);

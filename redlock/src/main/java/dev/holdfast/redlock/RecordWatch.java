@@ -88,12 +88,12 @@ final class RecordWatch {
      * Returns the nanoseconds until a contender can acquire a quorum of nodes if no record changes, or
      * {@code Long.MAX_VALUE} if too few nodes have reported.
      *
-     * @param from older observations are ignored
+     * @param ignoreObservationsBefore older observations are ignored
      */
-    long nanosUntilAcquirable(String waiterId, Tick from, Tick now) {
+    long nanosUntilAcquirable(String waiterId, Tick ignoreObservationsBefore, Tick now) {
         long[] left = new long[observationsByNode.length];
         for (int node = 0; node < observationsByNode.length; node++) {
-            Observation at = observationSince(node, from);
+            Observation at = observationSince(node, ignoreObservationsBefore);
             left[node] = at == null
                     ? Long.MAX_VALUE
                     : at.record().isFree() || at.record().isReservedFor(waiterId)
@@ -108,23 +108,23 @@ final class RecordWatch {
     }
 
     /** Whether any node has reserved the lock for this waiter. */
-    boolean isReservedFor(String waiterId) {
+    boolean isReservedOnAnyNodeFor(String waiterId) {
         return Arrays.stream(observationsByNode)
                 .anyMatch(at -> at != null && at.record().isReservedFor(waiterId));
     }
 
-    /** Whether any node showed a renewal of the record since {@code from}. */
-    boolean sawRenewal(Tick from) {
-        return earliestPossibleLastRenewalTime != null && earliestPossibleLastRenewalTime.leastSince(from) >= 0;
+    /** Whether any node showed a renewal of the record since {@code ignoreObservationsBefore}. */
+    boolean sawRenewal(Tick ignoreObservationsBefore) {
+        return earliestPossibleLastRenewalTime != null && earliestPossibleLastRenewalTime.leastSince(ignoreObservationsBefore) >= 0;
     }
 
-    /** The id of the attempt that holds the lock on a quorum of nodes, by the observations since {@code from}. */
-    Optional<String> holderAttemptId(Tick from) {
+    /** The id of the attempt that holds the lock on a quorum of nodes, by the observations since {@code ignoreObservationsBefore}. */
+    Optional<String> holderAttemptId(Tick ignoreObservationsBefore) {
         for (int node = 0; node < observationsByNode.length; node++) {
-            Observation at = observationSince(node, from);
+            Observation at = observationSince(node, ignoreObservationsBefore);
             if (at != null
                     && at.record().isHeld()
-                    && countNodesShowingAttempt(at.record().attempt(), from, 0) >= quorum) {
+                    && countNodesShowingAttempt(at.record().attempt(), ignoreObservationsBefore, 0) >= quorum) {
                 return Optional.of(at.record().attempt());
             }
         }
@@ -132,14 +132,14 @@ final class RecordWatch {
     }
 
     /**
-     * The holder of the lock on a quorum of nodes, by the observations since {@code from}. Its fencing token is 0
+     * The holder of the lock on a quorum of nodes, by the observations since {@code ignoreObservationsBefore}. Its fencing token is 0
      * unless a quorum reports the same token.
      */
-    Optional<Holder> holder(Tick from) {
-        return holderAttemptId(from).map(attempt -> {
+    Optional<Holder> holder(Tick ignoreObservationsBefore) {
+        return holderAttemptId(ignoreObservationsBefore).map(attempt -> {
             long token = 0;
             for (int node = 0; node < observationsByNode.length && token == 0; node++) {
-                token = tokensByNode[node] > 0 && countNodesShowingAttempt(attempt, from, tokensByNode[node]) >= quorum
+                token = tokensByNode[node] > 0 && countNodesShowingAttempt(attempt, ignoreObservationsBefore, tokensByNode[node]) >= quorum
                         ? tokensByNode[node]
                         : 0;
             }
@@ -151,10 +151,10 @@ final class RecordWatch {
      * Whether a quorum shows a holder whose lease is unexpired by the wall clock. A renewal time that is half a lease
      * or more in the future indicates clock skew, and is ignored.
      */
-    boolean isLeaseUnexpiredByWallClock(Tick from, long wallMicros) {
-        Optional<String> holding = holderAttemptId(from);
+    boolean isLeaseUnexpiredByWallClock(Tick ignoreObservationsBefore, long wallMicros) {
+        Optional<String> holding = holderAttemptId(ignoreObservationsBefore);
         for (int node = 0; node < observationsByNode.length && holding.isPresent(); node++) {
-            Observation at = observationSince(node, from);
+            Observation at = observationSince(node, ignoreObservationsBefore);
             if (at != null && at.record().attempt().equals(holding.get())) {
                 long age = wallMicros
                         - RenewalTime.lastRenewalWallMicros(at.record(), tokensByNode[node], observationsByNode.length);
@@ -169,11 +169,11 @@ final class RecordWatch {
 
     /**
      * Returns the remaining milliseconds of {@code keepFor} if a node has reported the lock as blocked by
-     * {@link Lease#releaseAndKeep} since {@code from}; otherwise 0.
+     * {@link Lease#releaseAndKeep} since {@code ignoreObservationsBefore}; otherwise 0.
      */
-    long remainingKeepForMillis(Tick from, long wallMillis) {
+    long remainingKeepForMillis(Tick ignoreObservationsBefore, long wallMillis) {
         for (int node = 0; node < observationsByNode.length; node++) {
-            Observation at = observationSince(node, from);
+            Observation at = observationSince(node, ignoreObservationsBefore);
             if (at != null && at.record().isInKeepForPeriod()) {
                 // Clamped, because the former holder's wall clock may differ from ours.
                 long longest = Math.max(1, at.record().leaseMillis());
@@ -184,18 +184,18 @@ final class RecordWatch {
     }
 
     /** Counts the nodes that show this attempt with this fencing token. The token 0 matches any token. */
-    private int countNodesShowingAttempt(String attempt, Tick from, long nodeToken) {
+    private int countNodesShowingAttempt(String attempt, Tick ignoreObservationsBefore, long nodeToken) {
         int nodes = 0;
         for (int node = 0; node < observationsByNode.length; node++) {
-            Observation at = observationSince(node, from);
+            Observation at = observationSince(node, ignoreObservationsBefore);
             boolean shows = at != null && at.record().attempt().equals(attempt);
             nodes += shows && (nodeToken == 0 || tokensByNode[node] == nodeToken) ? 1 : 0;
         }
         return nodes;
     }
 
-    private @Nullable Observation observationSince(int node, Tick from) {
+    private @Nullable Observation observationSince(int node, Tick ignoreObservationsBefore) {
         Tick shown = lastReportedAt[node];
-        return shown != null && shown.leastSince(from) >= 0 ? observationsByNode[node] : null;
+        return shown != null && shown.leastSince(ignoreObservationsBefore) >= 0 ? observationsByNode[node] : null;
     }
 }

@@ -128,7 +128,7 @@ public final class Redlock implements AutoCloseable {
         engine.onNodeStatusMayHaveChanged(quarantine::recheckStatus);
         engine.onClose(() -> {
             contenderContext.runCloseHandlers();
-            claimRegistry.completeDrainFuture();
+            claimRegistry.forceCompleteDrain();
         });
     }
 

@@ -59,16 +59,16 @@ final class ReleaseRetries {
      * Handles the reply to an attempt's first release, and schedules retries if the node may still have or get its
      * record.
      *
-     * @param isInDoubt whether another request of the attempt was sent and got no response
+     * @param hasUnansweredRequest whether another request of the attempt was sent and got no response
      */
     void onFirstReply(
-            String attemptId, LeaseTiming timing, Supplier<Request> release, Reply firstReply, boolean isInDoubt) {
-        if (hasFailed(firstReply) || isInDoubt) {
+            String attemptId, LeaseTiming timing, Supplier<Request> release, Reply firstReply, boolean hasUnansweredRequest) {
+        if (hasFailed(firstReply) || hasUnansweredRequest) {
             Retry retry = new Retry(
                     attemptId,
                     Math.min(MAX_BACKOFF_NANOS, timing.operationTimeout()),
                     release,
-                    isInDoubt ? 0 : CONFIRMED_RELEASE_RESEND_DELAYS.size());
+                    hasUnansweredRequest ? 0 : CONFIRMED_RELEASE_RESEND_DELAYS.size());
             retriesByAttempt.put(attemptId, retry);
             if (retriesByAttempt.size() > MAX_PENDING_RELEASES) {
                 drop(retriesByAttempt.firstEntry().getValue());

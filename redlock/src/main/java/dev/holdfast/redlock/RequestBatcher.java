@@ -130,11 +130,11 @@ final class RequestBatcher {
         }
 
         /**
-         * Schedules a poll for {@code after} nanoseconds after {@code last}. Any batch may include it shortly before it
+         * Schedules a poll for {@code delayNanos} nanoseconds after {@code lastRunAt}. Any batch may include it shortly before it
          * is due.
          */
-        void schedulePoll(Tick last, long after) {
-            schedule(ANY_PERIOD, last, after, after / PERIOD_TO_MAX_EARLY_RUN_RATIO);
+        void schedulePoll(Tick lastRunAt, long delayNanos) {
+            schedule(ANY_PERIOD, lastRunAt, delayNanos, delayNanos / PERIOD_TO_MAX_EARLY_RUN_RATIO);
         }
 
         /**
@@ -145,25 +145,25 @@ final class RequestBatcher {
          * renewals (see {@link RenewalTime}). A renewal normally joins only a batch with the same period, so that those
          * leases stay due together. If it was the only one with its period in its last batch, it may join any batch.
          *
-         * @param ahead the total nanoseconds by which the lease's renewals were early, minus those by which they were
+         * @param aheadOfScheduleNanos the total nanoseconds by which the lease's renewals were early, minus those by which they were
          *     late
          */
-        void scheduleRenewal(Tick last, long intervalNanos, long ahead) {
+        void scheduleRenewal(Tick lastRunAt, long intervalNanos, long aheadOfScheduleNanos) {
             periodNanos = intervalNanos;
             long maxEarlyNanos = intervalNanos / PERIOD_TO_MAX_EARLY_RUN_RATIO;
             schedule(
                     wasOnlyTaskWithItsPeriodInLastBatch ? ANY_PERIOD : intervalNanos,
-                    last,
+                    lastRunAt,
                     intervalNanos,
-                    Math.clamp(maxEarlyNanos - ahead, 0, maxEarlyNanos));
+                    Math.clamp(maxEarlyNanos - aheadOfScheduleNanos, 0, maxEarlyNanos));
         }
 
-        private void schedule(long key, Tick last, long after, long early) {
+        private void schedule(long batchPeriod, Tick lastRunAt, long delayNanos, long maxEarlyNanos) {
             cancel();
-            dueAtNanos = last.mostSince(timeOrigin) + after;
-            earliestRunAtNanos = dueAtNanos - early;
+            dueAtNanos = lastRunAt.mostSince(timeOrigin) + delayNanos;
+            earliestRunAtNanos = dueAtNanos - maxEarlyNanos;
             scheduleOrder = scheduleCounter++;
-            PeriodGroup in = groupsByPeriod.computeIfAbsent(key, PeriodGroup::new);
+            PeriodGroup in = groupsByPeriod.computeIfAbsent(batchPeriod, PeriodGroup::new);
             in.tooEarlyToRun.add(this);
             periodGroup = in;
         }
@@ -217,8 +217,8 @@ final class RequestBatcher {
      * Fills the batch with tasks that may already run, beginning with those that are due soonest. Tasks that are due
      * together thus stay in one batch, and none runs earlier than necessary.
      */
-    private void addNearlyDueTasks(List<BatchableTask> participants, long key, Tick now) {
-        PeriodGroup periodGroup = groupsByPeriod.get(key);
+    private void addNearlyDueTasks(List<BatchableTask> participants, long batchPeriod, Tick now) {
+        PeriodGroup periodGroup = groupsByPeriod.get(batchPeriod);
         if (periodGroup == null) {
             return;
         }

@@ -54,8 +54,8 @@ class SafetyRules {
      * An expired lease must not be renewed, because another process may since have acquired and released the lock with
      * a greater fencing token.
      */
-    boolean mayStillRenew(long remaining) {
-        return remaining > 0;
+    boolean mayStillRenew(long remainingValidityNanos) {
+        return remainingValidityNanos > 0;
     }
 
     /**
@@ -63,8 +63,8 @@ class SafetyRules {
      * previous vote is still valid, because until then the node cannot have granted the lock to anyone else. Nor can it
      * do so later: it grants nothing in quarantine, and afterwards it has the stored renewal.
      */
-    boolean mayQuarantinedNodeExtendVote(long remainingOnNode) {
-        return remainingOnNode > 0;
+    boolean mayQuarantinedNodeExtendVote(long previousVoteRemainingNanos) {
+        return previousVoteRemainingNanos > 0;
     }
 
     /**
@@ -118,8 +118,8 @@ class SafetyRules {
      * An acquisition must be fast, and leave at least half of the validity. A slow one could combine acknowledgements
      * from before and after a node's data loss.
      */
-    boolean acquiredInTime(LeaseTiming timing, Tick startedAt, Tick now, long remaining) {
-        return now.mostSince(startedAt) <= timing.acquireWithin() && remaining >= timing.validity() / 2;
+    boolean acquiredInTime(LeaseTiming timing, Tick startedAt, Tick now, long remainingValidityNanos) {
+        return now.mostSince(startedAt) <= timing.acquireWithin() && remainingValidityNanos >= timing.validity() / 2;
     }
 
     /**
@@ -155,8 +155,8 @@ class SafetyRules {
      * Whether the node still reports the data loss whose quarantine is being timed. A loss is identified by both the
      * Redis process and a nonce, because a node may lose its data twice without a restart.
      */
-    boolean isSameDataLoss(String watchedRun, String watchedNonce, Reply.Forgotten now) {
-        return watchedRun.equals(now.run()) && watchedNonce.equals(now.nonce());
+    boolean isSameDataLoss(String watchedRun, String watchedNonce, Reply.Forgotten reportedLoss) {
+        return watchedRun.equals(reportedLoss.run()) && watchedNonce.equals(reportedLoss.nonce());
     }
 
     /**
@@ -164,12 +164,12 @@ class SafetyRules {
      * also not have been rolled back: the generation is the one last seen, and the greatest fencing token has not
      * decreased.
      */
-    boolean maySkipQuarantine(@Nullable LastSeenDataGeneration remembered, Reply.Forgotten node) {
-        return !node.generation().isEmpty()
-                && node.durable()
+    boolean maySkipQuarantine(@Nullable LastSeenDataGeneration remembered, Reply.Forgotten restartStatus) {
+        return !restartStatus.generation().isEmpty()
+                && restartStatus.durable()
                 && (remembered == null
-                        || (remembered.generation().equals(node.generation())
-                                && node.max() >= remembered.greatestToken()));
+                        || (remembered.generation().equals(restartStatus.generation())
+                                && restartStatus.max() >= remembered.greatestToken()));
     }
 
     /**
@@ -189,9 +189,9 @@ class SafetyRules {
     }
 
     /** After a data loss, a node's fencing tokens start above every token that a client may have received. */
-    long tokenFloor(long largestRead, long ownMax, long wallMicros) {
+    long tokenFloor(long greatestTokenOfOtherNodes, long greatestOwnToken, long wallMicros) {
         long clock = wallMicros < MIN_IMPLAUSIBLE_WALL_CLOCK_MICROS ? wallMicros : 0;
-        return Math.max(largestRead, Math.max(ownMax, clock));
+        return Math.max(greatestTokenOfOtherNodes, Math.max(greatestOwnToken, clock));
     }
 
     /**
@@ -200,8 +200,8 @@ class SafetyRules {
      * quarantine. It must not be greater, or the next quarantine could end before the clocks have caught up with the
      * tokens.
      */
-    long tokenFloorLeadOverWallClockMicros(long watchedFor, long maxLeaseNanos) {
-        return Math.max(0, maxLeaseNanos - watchedFor) / 1000;
+    long tokenFloorLeadOverWallClockMicros(long elapsedQuarantineNanos, long maxLeaseNanos) {
+        return Math.max(0, maxLeaseNanos - elapsedQuarantineNanos) / 1000;
     }
 
     /**
@@ -218,8 +218,8 @@ class SafetyRules {
      * A saved lease is resumed only on the nodes for which it was saved, because acknowledgements of other nodes
      * protect nothing on these.
      */
-    boolean isSavedForSameNodes(String saved, String nodes) {
-        return saved.equals(nodes);
+    boolean isSavedForSameNodes(String savedFingerprint, String currentFingerprint) {
+        return savedFingerprint.equals(currentFingerprint);
     }
 
     /**
@@ -317,8 +317,8 @@ class SafetyRules {
      * Whether a server has been replaced, so that its votes must not count. That is the case if another server lists a
      * different member for its node index, with the same or a later membership epoch.
      */
-    boolean isReplaced(Member server, Member recorded) {
-        return recorded.turn() >= server.turn() && !recorded.equals(server);
+    boolean isReplaced(Member server, Member memberListedByOtherVoter) {
+        return memberListedByOtherVoter.turn() >= server.turn() && !memberListedByOtherVoter.equals(server);
     }
 
     /**
@@ -328,12 +328,12 @@ class SafetyRules {
      * for that index, because it began to vote under a version of Holdfast without member lists.
      *
      * @param server the server whose votes are in question
-     * @param recorded the member that the other voter lists for that server's node index
-     * @param voter the other voter's entry for itself
+     * @param memberListedByOtherVoter the member that the other voter lists for that server's node index
+     * @param otherVoter the other voter's entry for itself
      */
-    boolean isMembershipUnconfirmed(Member server, Member recorded, Member voter) {
-        return recorded.turn() < server.turn()
-                && !(recorded.equals(Member.UNRECORDED) && voter.equals(Member.UNRECORDED));
+    boolean isMembershipUnconfirmed(Member server, Member memberListedByOtherVoter, Member otherVoter) {
+        return memberListedByOtherVoter.turn() < server.turn()
+                && !(memberListedByOtherVoter.equals(Member.UNRECORDED) && otherVoter.equals(Member.UNRECORDED));
     }
 
     /**

@@ -147,7 +147,7 @@ record SavedLease(
     }
 
     /** Whether no acknowledgement lies in the future. If one does, it was measured by other clocks. */
-    boolean hasNoFutureTimestamps(Tick now) {
+    boolean hasNoFutureAcknowledgements(Tick now) {
         return acknowledgements.stream().allMatch(each -> each == null || now.leastSince(each.sentAt()) >= 0);
     }
 

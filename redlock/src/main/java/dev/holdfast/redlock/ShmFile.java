@@ -231,8 +231,8 @@ final class ShmFile implements LeaseFile.Storage, Closeable {
         }
     }
 
-    private long writeHeader(long time, long hashBefore) throws IOException {
-        long maxCtimeMicros = wallMicros() + time;
+    private long writeHeader(long allowedWriteMicros, long hashBefore) throws IOException {
+        long maxCtimeMicros = wallMicros() + allowedWriteMicros;
         header.clear().putLong(inode).putLong(maxCtimeMicros).putInt(size).putInt(content.capacity());
         header.putLong(hashBefore).putLong(contentHash);
         file.seek(0);

@@ -59,7 +59,7 @@ final class SlotContender {
     /**
      * The delay before the first retry of a refusal that may be spurious, without jitter. It doubles with each retry.
      */
-    private static final long INITIAL_RETRY_DELAY_NANOS = Duration.ofMillis(50).toNanos();
+    private static final long INITIAL_SPURIOUS_REFUSAL_RETRY_DELAY_NANOS = Duration.ofMillis(50).toNanos();
 
     private final ContenderContext contenderContext;
     private final Engine engine;
@@ -112,7 +112,7 @@ final class SlotContender {
     /** Whether the current backoff is the initial one that the caller passed to {@link #start}. */
     private boolean isInInitialBackoff;
 
-    private int consecutiveSplitVotes;
+    private int backoffExponent;
     private int spuriousRefusalRetryCount;
 
     /**
@@ -217,7 +217,7 @@ final class SlotContender {
 
     /** The slot's holder, as last reported by a quorum of nodes. */
     Optional<Holder> holder() {
-        return queuedWaiter.cachedHolderOr(holder);
+        return queuedWaiter.localQueueHolderOr(holder);
     }
 
     // The methods below run in engine tasks.
@@ -297,19 +297,19 @@ final class SlotContender {
         return true;
     }
 
-    private void onAcquired(Lease acquired, boolean dirty) {
+    private void onAcquired(Lease acquired, boolean wasPreviousReleaseUngraceful) {
         if (state == State.FINISHED) {
             acquired.release("", Departure.UNREPORTED);
             return;
         }
         lease = acquired;
         acquired.startRenewing(event -> onLeaseEvent(acquired, event));
-        if (dirty && lock.lockDelay().isPositive()) {
+        if (wasPreviousReleaseUngraceful && lock.lockDelay().isPositive()) {
             state = State.IN_LOCK_DELAY;
             engine.schedule(NANOSECONDS.convert(lock.lockDelay()), () -> onLockDelayElapsed(acquired));
             return;
         }
-        if (!dirty && lockFreeSince != null) {
+        if (!wasPreviousReleaseUngraceful && lockFreeSince != null) {
             long took = engine.now().mostSince(lockFreeSince);
             engine.runAfterTask(() -> contenderContext.observer.handedOver(lock.name(), took));
         }
@@ -327,14 +327,14 @@ final class SlotContender {
         finish(new Acquisition.Acquired(acquired));
     }
 
-    private void onLeaseEvent(Lease of, LeaseEvent event) {
+    private void onLeaseEvent(Lease sourceLease, LeaseEvent event) {
         boolean isOver = event instanceof LeaseEvent.Ended;
         if (state == State.ACQUIRED) {
             callListener(() -> listener.onLease(event));
             if (isOver) {
                 contenderContext.removeCloseHandler(onEngineClosed);
             }
-        } else if (state == State.IN_LOCK_DELAY && isOver && lease == of) {
+        } else if (state == State.IN_LOCK_DELAY && isOver && lease == sourceLease) {
             lease = null;
             lastRefusal = new Acquisition.NoQuorum(0, engine.quorum, List.of());
             waitOrGiveUp();
@@ -354,7 +354,7 @@ final class SlotContender {
                 || (refusal instanceof Acquisition.NoQuorum && appearsAcquirable)) {
             startBackoff(roundTripNanos);
         } else {
-            consecutiveSplitVotes = 0;
+            backoffExponent = 0;
         }
         if (refusal instanceof Acquisition.HeldByAnother) {
             recordHolderSeen();
@@ -427,7 +427,7 @@ final class SlotContender {
             }
             return;
         }
-        if (queuedWaiter.isPollingOnly() && !recordWatch.isReservedFor(queuedWaiter.waiterId())) {
+        if (queuedWaiter.isPollingOnly() && !recordWatch.isReservedOnAnyNodeFor(queuedWaiter.waiterId())) {
             acquirableSince = null;
             return; // The observation may be stale. The waiter polls again when it resubscribes.
         }
@@ -437,7 +437,7 @@ final class SlotContender {
         Tick since = acquirableSince == null ? now : acquirableSince;
         acquirableSince = since;
         long queueDelayNanos =
-                (recordWatch.isReservedFor(queuedWaiter.waiterId()) ? 0 : queuedWaiter.attemptDelayNanos())
+                (recordWatch.isReservedOnAnyNodeFor(queuedWaiter.waiterId()) ? 0 : queuedWaiter.attemptDelayNanos())
                         - now.leastSince(since);
         long remainingBackoffNanos = backoffNanos - now.leastSince(backoffStartedAt);
         if ((!isInInitialBackoff || remainingBackoffNanos <= 0) && sawAnotherHolder && lockFreeSince == null) {
@@ -461,9 +461,9 @@ final class SlotContender {
      * Sets a randomized exponential backoff after split or missing votes, so that contenders retry at different times.
      */
     private void startBackoff(long roundTripNanos) {
-        consecutiveSplitVotes = Math.min(consecutiveSplitVotes + 1, MAX_BACKOFF_EXPONENT);
+        backoffExponent = Math.min(backoffExponent + 1, MAX_BACKOFF_EXPONENT);
         long step = Math.max(roundTripNanos, QueuedWaiter.ATTEMPT_DELAY_PER_QUEUE_RANK_NANOS / 4);
-        double steps = 1 + engine.environment.random().nextDouble() * (1 << consecutiveSplitVotes);
+        double steps = 1 + engine.environment.random().nextDouble() * (1 << backoffExponent);
         backoffStartedAt = engine.now();
         backoffNanos = Math.min((long) (step * steps), timing.pollEvery());
     }
@@ -509,7 +509,7 @@ final class SlotContender {
             cancelNextAction();
             double jitter = 1 + engine.environment.random().nextDouble();
             nextActionTimer = engine.schedule(
-                    (long) (jitter * (INITIAL_RETRY_DELAY_NANOS << spuriousRefusalRetryCount++)), this::submitAttempt);
+                    (long) (jitter * (INITIAL_SPURIOUS_REFUSAL_RETRY_DELAY_NANOS << spuriousRefusalRetryCount++)), this::submitAttempt);
         } else {
             finish(refusal);
         }
@@ -554,7 +554,7 @@ final class SlotContender {
             contenderContext.removeCloseHandler(onEngineClosed);
             // A contender that never started must not replace cached observations with its empty watch.
             if (hasStarted) {
-                contenderContext.cacheWatch(slotName, recordWatch);
+                contenderContext.cacheWatchOrEvictIfFree(slotName, recordWatch);
             }
         }
         if (delayed != null) {
