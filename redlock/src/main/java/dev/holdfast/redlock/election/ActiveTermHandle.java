@@ -29,7 +29,7 @@ record ActiveTermHandle(ElectionState state, Term term) implements ActiveTerm {
 
     @Override
     public Duration promise() {
-        return isCurrentTerm() ? term.lease.promise(Term.MAX_GRANTED_VALIDITY) : Duration.ZERO;
+        return isCurrentTerm() ? term.lease.promise(Term.DEFAULT_MAX_GRANTED_VALIDITY) : Duration.ZERO;
     }
 
     @Override
@@ -44,9 +44,9 @@ record ActiveTermHandle(ElectionState state, Term term) implements ActiveTerm {
 
     @Override
     public Duration prolong() {
-        if (term.endReason().isPresent() && state.mayExtendValidityInHandOver(term)) {
+        if (term.requestedEndReason().isPresent() && state.mayExtendValidityInHandOver(term)) {
             Duration left = term.remainingHandOverTime(state.handOverTimeout, state.redlock.now());
-            term.lease.prolong(left.compareTo(Term.MAX_GRANTED_VALIDITY) < 0 ? left : Term.MAX_GRANTED_VALIDITY);
+            term.lease.prolong(left.compareTo(Term.DEFAULT_MAX_GRANTED_VALIDITY) < 0 ? left : Term.DEFAULT_MAX_GRANTED_VALIDITY);
         }
         return promise();
     }
@@ -58,12 +58,12 @@ record ActiveTermHandle(ElectionState state, Term term) implements ActiveTerm {
 
     @Override
     public void reserveForWorker() {
-        term.reserveForWorker(Optional.of(state.redlock.now()));
+        term.setWorkerReservationStart(Optional.of(state.redlock.now()));
     }
 
     @Override
     public void cancelWorkerReservation() {
-        term.reserveForWorker(Optional.empty());
+        term.setWorkerReservationStart(Optional.empty());
     }
 
     @Override

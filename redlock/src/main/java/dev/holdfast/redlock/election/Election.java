@@ -172,7 +172,7 @@ public final class Election implements AutoCloseable {
      * resigns} or this election is {@link #close closed}. The validity is at most ten seconds.
      */
     public Leadership promise() {
-        return state.leadership(lease -> lease.promise(Term.MAX_GRANTED_VALIDITY));
+        return state.leadership(lease -> lease.promise(Term.DEFAULT_MAX_GRANTED_VALIDITY));
     }
 
     /** Grants validity like {@link #promise()}, but up to {@code atMost}. A hand-over may then take that long. */

@@ -92,14 +92,14 @@ class ElectionState {
      * The backoff before campaigning for a shard again, after this pod acquired it but was not allowed to use it. See
      * {@link ShardMembership#tryAcceptAcquiredShard}.
      */
-    private static final Duration REJECTED_LEASE_BACKOFF = Duration.ofMillis(250);
+    private static final Duration REJECTED_SHARD_CAMPAIGN_BACKOFF = Duration.ofMillis(250);
 
     /**
      * How long a released shard is reserved for its named successor. It is longer than for other locks, because in a
      * rollout the successor has just started, alongside other starting pods. If an old pod took the shard instead, the
      * shard would have to move again.
      */
-    private static final Duration SUCCESSOR_RESERVATION_DURATION = Duration.ofMillis(800);
+    private static final Duration SHARD_SUCCESSOR_RESERVATION_DURATION = Duration.ofMillis(800);
 
     /** How often a hand-over that is waiting for a worker to stop checks whether it must keep waiting. */
     private static final Duration WORKER_CHECK_INTERVAL = Duration.ofMillis(250);
@@ -292,7 +292,7 @@ class ElectionState {
         Term term = phase.term();
         if (term != null) {
             emit(new ElectionEvent.Acquired(term.lease.fencingToken()));
-            term.endReason().ifPresent(reason -> beginHandOver(term, reason));
+            term.requestedEndReason().ifPresent(reason -> beginHandOver(term, reason));
             handOverIfSlotRemoved(term);
         }
     }
@@ -327,7 +327,7 @@ class ElectionState {
         isSuspended = suspended;
         if (phase.contender() != null || phase instanceof Releasing) {
             Optional<Holder> holder = observedHolder(phase);
-            restartCampaign();
+            restartContenderIfAny();
             emit(new ElectionEvent.HolderChanged(holder));
         }
     }
@@ -346,7 +346,7 @@ class ElectionState {
             term.lease.limit(settings.maxHold());
             handOverIfSlotRemoved(term);
         }
-        restartCampaign();
+        restartContenderIfAny();
     }
 
     void resumeCampaigning() {
@@ -360,10 +360,10 @@ class ElectionState {
         isCampaignEnabled = false;
         Term term = phase.term();
         if (term != null) {
-            term.lease.reserveAtLeast(SUCCESSOR_RESERVATION_DURATION);
+            term.lease.reserveAtLeast(SHARD_SUCCESSOR_RESERVATION_DURATION);
             handOver(reason, successor, Duration.ZERO);
         }
-        restartCampaign();
+        restartContenderIfAny();
     }
 
     void yieldToHigherPriority() {
@@ -422,7 +422,7 @@ class ElectionState {
         Term term = phase.term();
         String successor = standbyPod;
         if (term != null && term.successor().isEmpty() && !successor.isEmpty()) {
-            term.lease.reserveAtLeast(SUCCESSOR_RESERVATION_DURATION);
+            term.lease.reserveAtLeast(SHARD_SUCCESSOR_RESERVATION_DURATION);
             term.nameSuccessor(successor);
         }
     }
@@ -489,7 +489,7 @@ class ElectionState {
             return; // That contender was withdrawn, so the engine releases its lease.
         }
         if (isStopping || !termStartGuard.test(lease)) {
-            campaignAfterBackoff(REJECTED_LEASE_BACKOFF);
+            campaignAfterBackoff(REJECTED_SHARD_CAMPAIGN_BACKOFF);
             return;
         }
         enterPhase(new Leading(Term.begin(lease, redlock.wallTime(), shardCount)));
@@ -566,7 +566,7 @@ class ElectionState {
     }
 
     void onValidityEnded(Term term) {
-        submitWhenDoneOrTimedOut(endTerm(term, term.endReason().orElseThrow()), () -> onListenersFinished(term));
+        submitWhenDoneOrTimedOut(endTerm(term, term.requestedEndReason().orElseThrow()), () -> onListenersFinished(term));
     }
 
     /**
@@ -597,7 +597,7 @@ class ElectionState {
         enterNonLeaderPhase();
     }
 
-    private void restartCampaign() {
+    private void restartContenderIfAny() {
         if (phase.contender() != null) {
             enterNonLeaderPhase();
         }
@@ -699,10 +699,10 @@ class ElectionState {
             if (acquisition instanceof Acquisition.Acquired(var lease)) {
                 acquiredLease = lease;
                 Term term = Term.resume(lease, savedTerm);
-                if (savedTerm.endReason().isPresent()) {
+                if (savedTerm.requestedEndReason().isPresent()) {
                     lease.stopPromising(); // The earlier process may have died before it made this call.
                 }
-                phase = savedTerm.endReason().isPresent() ? new HandingOver(term) : new Leading(term);
+                phase = savedTerm.requestedEndReason().isPresent() ? new HandingOver(term) : new Leading(term);
             }
             isResumed.complete(acquiredLease != null);
         }

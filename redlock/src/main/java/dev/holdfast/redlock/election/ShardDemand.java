@@ -33,13 +33,13 @@ final class ShardDemand {
     private @Nullable Tick resignedAt;
     private Duration resignBackoff = Duration.ZERO;
 
-    void recordPoll(Tick now, boolean more, Duration lease) {
+    void recordPoll(Tick now, boolean acceptsMoreShards, Duration lease) {
         boolean isLate = lastPollAt != null
                 && openEventStreamCount == 0
                 && now.leastSince(lastPollAt) >= pollTimeout(lease).toNanos();
         consecutivePollsAfterTimeout = isLate ? consecutivePollsAfterTimeout + 1 : 0;
         lastPollAt = now;
-        wantsMoreShards = more;
+        wantsMoreShards = acceptsMoreShards;
     }
 
     static Duration pollTimeout(Duration lease) {

@@ -201,8 +201,8 @@ final class ShardMembership {
         return otherMembers.stream().anyMatch(other -> !mustAcceptShards || other.state() == MemberState.TAKES);
     }
 
-    synchronized boolean hasHealthyMember(Duration minAge) {
-        long joinedBy = environment.wallMicros() - MICROSECONDS.convert(minAge);
+    synchronized boolean hasHealthyMember(Duration minMembershipAge) {
+        long joinedBy = environment.wallMicros() - MICROSECONDS.convert(minMembershipAge);
         return otherMembers.stream()
                 .anyMatch(other ->
                         other.state() == MemberState.TAKES && !other.isFailing() && other.joinedAtMicros() <= joinedBy);
@@ -213,8 +213,8 @@ final class ShardMembership {
         isWorkFailing = failing;
     }
 
-    synchronized void setSuspensionForResize(boolean isExpected) {
-        isSuspensionForResize = isExpected;
+    synchronized void setSuspensionForResize(boolean isForResize) {
+        isSuspensionForResize = isForResize;
     }
 
     boolean isSuspended() {
@@ -233,8 +233,8 @@ final class ShardMembership {
     }
 
     /** Sets the round-robin offset for this pod's roster entry. See {@link Shards#spreadAfter}. */
-    synchronized void setRoundRobinOffset(int shards) {
-        roundRobinOffset = shards;
+    synchronized void setRoundRobinOffset(int offset) {
+        roundRobinOffset = offset;
     }
 
     /**
@@ -327,12 +327,12 @@ final class ShardMembership {
      * Whether the validity of a shard that is being handed over may be extended. This pod's roster entry must outlast
      * the extended validity.
      */
-    synchronized boolean mayExtendValidityInHandOver(Lease leaving) {
+    synchronized boolean mayExtendValidityInHandOver(Lease shardLease) {
         return (!isSuspended || isSuspensionForResize)
                 && pendingResizeElections == null
                 && entryWrittenAt != null
                 && environment.now().mostSince(entryWrittenAt)
-                        < leaving.leaseDuration().toNanos();
+                        < shardLease.leaseDuration().toNanos();
     }
 
     private boolean isMembershipValid(Tick now) {
@@ -355,7 +355,7 @@ final class ShardMembership {
         } else if (executor.ownedShardMask() != 0 && isRosterEntryRenewalOverdue(now)) {
             executor.handOverAll(otherMembers, Reason.HANDED_OVER);
         } else if (!shardDemand.acceptsShards()) {
-            executor.stopContending();
+            executor.stopContendingForUnheldShards();
         }
     }
 
@@ -447,18 +447,18 @@ final class ShardMembership {
         isPollInFlight = true;
         lastRosterPollAt = now;
         String text = mayHaveEntryInRedis ? ownEntry.toText() : "";
-        MemberState written = mayHaveEntryInRedis ? ownEntry.state() : MemberState.GONE;
+        MemberState writtenState = mayHaveEntryInRedis ? ownEntry.state() : MemberState.GONE;
         Duration entryTtl =
                 pollInterval().multipliedBy(MEMBER_TIMEOUT_IN_POLL_INTERVALS).plusMillis(ownEntry.gracePeriodMillis());
         Consumer<Optional<Map<String, Long>>> onRead = read -> {
             Participation before = participation;
-            onPollCompleted(executor, read, written, now);
+            onPollCompleted(executor, read, writtenState, now);
             if (!before.equals(participation)) {
                 onParticipationChanged.run();
             }
         };
         return () -> roster.enlist(text, entryTtl, onRead, () -> {
-            onEntryStoredWithQuarantinedNodes(written, now);
+            onEntryStoredWithQuarantinedNodes(writtenState, now);
             onRead.accept(Optional.empty());
         });
     }
@@ -468,8 +468,8 @@ final class ShardMembership {
      * already a member, the write renews its membership, because no pod with a different shard count can have joined in
      * the meantime. Otherwise the write does not count, because those nodes may have lost the entry of such a pod.
      */
-    private synchronized void onEntryStoredWithQuarantinedNodes(MemberState written, Tick sent) {
-        if ((written == MemberState.TAKES || written == MemberState.FULL) && isMembershipValid(environment.now())) {
+    private synchronized void onEntryStoredWithQuarantinedNodes(MemberState writtenState, Tick sent) {
+        if ((writtenState == MemberState.TAKES || writtenState == MemberState.FULL) && isMembershipValid(environment.now())) {
             membershipRenewedAt = sent;
             entryWrittenAt = sent;
         }
@@ -509,24 +509,24 @@ final class ShardMembership {
     }
 
     private synchronized void onPollCompleted(
-            ShardPlanExecutor executor, Optional<Map<String, Long>> read, MemberState written, Tick sent) {
+            ShardPlanExecutor executor, Optional<Map<String, Long>> read, MemberState writtenState, Tick sent) {
         isPollInFlight = false;
-        if (written == MemberState.GONE && (read.isPresent() || shardDemand.isStopped())) {
+        if (writtenState == MemberState.GONE && (read.isPresent() || shardDemand.isStopped())) {
             mayHaveEntryInRedis = false;
             needsEarlyPoll |= shardDemand.isStopped() || pendingResizeElections != null;
         }
-        read.map(RosterEntry::newestPerPod).ifPresent(entries -> onRosterEntries(executor, entries, written, sent));
+        read.map(RosterEntry::newestPerPod).ifPresent(entries -> onRosterEntries(executor, entries, writtenState, sent));
         scheduleNextPoll();
     }
 
     private void onRosterEntries(
-            ShardPlanExecutor executor, List<RosterEntry> entries, MemberState written, Tick sent) {
+            ShardPlanExecutor executor, List<RosterEntry> entries, MemberState writtenState, Tick sent) {
         Tick now = environment.now();
         updateOtherMembers(entries, now);
         Optional<RosterEntry> mismatchedEntry = entries.stream()
                 .filter(entry -> entry.shardCount() != ownEntry.shardCount() && entry.mayBeWorkingOnShard())
                 .findFirst();
-        if (written != MemberState.GONE && mismatchedEntry.isEmpty()) {
+        if (writtenState != MemberState.GONE && mismatchedEntry.isEmpty()) {
             entryWrittenAt = sent;
         }
         if (!isParticipating(now)) {
@@ -538,7 +538,7 @@ final class ShardMembership {
             mayJoinRoster = false;
             membershipRenewedAt = null;
             executor.handOverAll(otherMembers, Reason.HANDED_OVER);
-        } else if (written == MemberState.TAKES || written == MemberState.FULL) {
+        } else if (writtenState == MemberState.TAKES || writtenState == MemberState.FULL) {
             if (membershipRenewedAt == null) {
                 membersChangedAt = now;
             }

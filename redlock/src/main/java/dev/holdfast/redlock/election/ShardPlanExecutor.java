@@ -36,14 +36,14 @@ final class ShardPlanExecutor {
     /**
      * For each shard, when the plan last made this pod its owner, or its standby while the shard was not about to move.
      */
-    private final @Nullable Tick[] lastAssignedToThisPodAt;
+    private final @Nullable Tick[] lastPlannedAsOwnerOrStandbyAt;
 
     /** Adopts the shards that this pod already holds, and keeps the elections of all other shards idle. */
     ShardPlanExecutor(List<Election> elections) {
         this.elections = elections;
         this.isShardWanted = new boolean[elections.size()];
         this.successorPodByShard = new String[elections.size()];
-        this.lastAssignedToThisPodAt = new Tick[elections.size()];
+        this.lastPlannedAsOwnerOrStandbyAt = new Tick[elections.size()];
         Arrays.fill(successorPodByShard, NO_POD);
         for (int shard = 0; shard < isShardWanted.length; shard++) {
             isShardWanted[shard] = holdsWithoutHandOver(shard);
@@ -130,12 +130,12 @@ final class ShardPlanExecutor {
                     || secondStandbys.get(shard).equals(own.pod());
             if (planned.get(shard).equals(own.pod())
                     || (isStandby && owners.get(shard).equals(planned.get(shard)))) {
-                lastAssignedToThisPodAt[shard] = now;
+                lastPlannedAsOwnerOrStandbyAt[shard] = now;
             }
             if (plan.isOwned(shard)) {
                 successorPodByShard[shard] = NO_POD;
             }
-            Tick plannedAt = lastAssignedToThisPodAt[shard];
+            Tick plannedAt = lastPlannedAsOwnerOrStandbyAt[shard];
             boolean isRecentlyPlanned = plannedAt != null && now.leastSince(plannedAt) < lingerNanos;
             // Keep contending for a shard that this pod may be about to receive. Its owner may start rebalancing
             // earlier than this pod, and act on a roster that still shows this pod as waiting.
@@ -172,7 +172,7 @@ final class ShardPlanExecutor {
     }
 
     /** Stops contending for all shards that this pod does not hold, and keeps the others. */
-    void stopContending() {
+    void stopContendingForUnheldShards() {
         for (int shard = 0; shard < isShardWanted.length; shard++) {
             if (!holds(shard)) {
                 giveUp(shard, Reason.HANDED_OVER, NO_POD);

@@ -22,7 +22,7 @@ final class Term {
      * The default limit of the validity that one response grants to the application. A hand-over waits for the granted
      * validity to expire, so this limit keeps hand-overs short even with long leases.
      */
-    static final Duration MAX_GRANTED_VALIDITY = Duration.ofSeconds(10);
+    static final Duration DEFAULT_MAX_GRANTED_VALIDITY = Duration.ofSeconds(10);
 
     /**
      * The default time for which a hand-over waits for a worker. It equals Kubernetes' default termination grace
@@ -51,7 +51,7 @@ final class Term {
     final Instant startedAt;
     private final int shardCount;
 
-    private @Nullable Reason endReason;
+    private @Nullable Reason requestedEndReason;
     private Departure releaseKind = Departure.IN_ORDER;
     private String successor = "";
     private Duration campaignBackoff = Duration.ZERO;
@@ -75,7 +75,7 @@ final class Term {
     /** Restores a term from the state that an earlier process saved with the lease. */
     static Term resume(Lease lease, SavedTerm savedTerm) {
         Term term = new Term(lease, savedTerm.startedAt, savedTerm.shardCount);
-        term.endReason = savedTerm.endReason.orElse(null);
+        term.requestedEndReason = savedTerm.requestedEndReason.orElse(null);
         term.releaseKind = savedTerm.releaseKind;
         term.successor = savedTerm.successor;
         term.campaignBackoff = savedTerm.campaignBackoff;
@@ -89,33 +89,33 @@ final class Term {
      * Records a request to end the term, and returns whether it is the first. The term keeps the first reason, the last
      * named successor and the longest backoff.
      */
-    synchronized boolean requestEnd(Reason why, String to, Duration backoff, Tick now) {
-        boolean isFirst = endReason == null;
+    synchronized boolean requestEnd(Reason reason, String namedSuccessor, Duration backoff, Tick now) {
+        boolean isFirst = requestedEndReason == null;
         if (isFirst) {
-            endReason = why;
+            requestedEndReason = reason;
             handOverStartedAt = now;
         }
-        if (why == Reason.UNHEALTHY) {
+        if (reason == Reason.UNHEALTHY) {
             releaseKind = Departure.VANISHED; // The application may still be working.
         }
-        successor = to.isEmpty() ? successor : to;
+        successor = namedSuccessor.isEmpty() ? successor : namedSuccessor;
         campaignBackoff = campaignBackoff.compareTo(backoff) < 0 ? backoff : campaignBackoff;
         save();
         return isFirst;
     }
 
-    synchronized void nameSuccessor(String to) {
-        successor = to;
+    synchronized void nameSuccessor(String namedSuccessor) {
+        successor = namedSuccessor;
         save();
     }
 
-    synchronized void assignWorker(String to) {
-        if (!workerId.equals(to)) {
-            if (!WORKER_NAME_PATTERN.matcher(to).matches()) {
+    synchronized void assignWorker(String newWorkerId) {
+        if (!workerId.equals(newWorkerId)) {
+            if (!WORKER_NAME_PATTERN.matcher(newWorkerId).matches()) {
                 throw new IllegalArgumentException(
-                        "worker \"" + to + "\": use 1 to 64 letters, digits, hyphens and underscores");
+                        "worker \"" + newWorkerId + "\": use 1 to 64 letters, digits, hyphens and underscores");
             }
-            workerId = to;
+            workerId = newWorkerId;
             save();
         }
     }
@@ -129,7 +129,7 @@ final class Term {
      *
      * @param since the time of the worker's last poll; empty if the worker has stopped
      */
-    synchronized void reserveForWorker(Optional<Tick> since) {
+    synchronized void setWorkerReservationStart(Optional<Tick> since) {
         workerReservedAt = since;
         save();
     }
@@ -160,9 +160,9 @@ final class Term {
     synchronized boolean mayExtendValidityInHandOver() {
         return mayExtendValidityInHandOver
                 && releaseKind == Departure.IN_ORDER
-                && (endReason == Reason.RESIGNED
-                        || endReason == Reason.HANDED_OVER
-                        || endReason == Reason.FEWER_HOLDERS);
+                && (requestedEndReason == Reason.RESIGNED
+                        || requestedEndReason == Reason.HANDED_OVER
+                        || requestedEndReason == Reason.FEWER_HOLDERS);
     }
 
     private void save() {
@@ -170,7 +170,7 @@ final class Term {
         Optional<Tick> leaving = Optional.ofNullable(handOverStartedAt).filter(_ -> !workerId.isEmpty());
         lease.save(new SavedTerm(
                         startedAt,
-                        endReason(),
+                        requestedEndReason(),
                         releaseKind,
                         campaignBackoff,
                         to,
@@ -182,8 +182,8 @@ final class Term {
     }
 
     /** The first reason for which the term was requested to end; empty if there has been no such request. */
-    synchronized Optional<Reason> endReason() {
-        return Optional.ofNullable(endReason);
+    synchronized Optional<Reason> requestedEndReason() {
+        return Optional.ofNullable(requestedEndReason);
     }
 
     synchronized Departure releaseKind() {
@@ -211,7 +211,7 @@ final class Term {
      */
     record SavedTerm(
             Instant startedAt,
-            Optional<Reason> endReason,
+            Optional<Reason> requestedEndReason,
             Departure releaseKind,
             Duration campaignBackoff,
             String successor,
@@ -224,7 +224,7 @@ final class Term {
                     " ",
                     FORMAT_VERSION,
                     startedAt.toString(),
-                    endReason.map(Reason::name).orElse(""),
+                    requestedEndReason.map(Reason::name).orElse(""),
                     releaseKind.name(),
                     campaignBackoff.toString(),
                     successor

@@ -160,7 +160,7 @@ class ActiveTermTest {
     void handOverKeepsItsLimitWithASilentWorker(Consumer<Election> limit) {
         keptTerm(ofSeconds(60), Optional.empty());
         limit.accept(leader);
-        nodes.advance(Term.MAX_GRANTED_VALIDITY.plus(STEP));
+        nodes.advance(Term.DEFAULT_MAX_GRANTED_VALIDITY.plus(STEP));
 
         assertThat(leader.term()).isEmpty();
     }

@@ -42,7 +42,7 @@ class ReleasedTermNoteTest {
         Term.SavedTerm savedTerm = Term.SavedTerm.parse(new ReleasedLeases("eaf571bc").note("workers"))
                 .orElseThrow();
 
-        assertThat(savedTerm.endReason()).map(Enum::name).hasValue("RESIGNED");
+        assertThat(savedTerm.requestedEndReason()).map(Enum::name).hasValue("RESIGNED");
         assertThat(savedTerm.successor()).isEmpty();
         assertThat(savedTerm.handOverStartedAt())
                 .hasValue(new Tick(1_197_972_315_758L, 1_197_972_316_100L, 1_197_814_333_661L));

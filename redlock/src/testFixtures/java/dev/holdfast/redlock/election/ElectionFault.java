@@ -19,7 +19,7 @@ public enum ElectionFault {
                 new ElectionState(redlock, lock, driver) {
                     @Override
                     void onValidityEnded(Term term) {
-                        endTerm(term, term.endReason().orElseThrow());
+                        endTerm(term, term.requestedEndReason().orElseThrow());
                         onListenersFinished(term);
                     }
                 };
