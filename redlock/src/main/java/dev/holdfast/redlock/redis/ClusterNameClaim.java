@@ -39,21 +39,21 @@ record ClusterNameClaim(
         return new ClusterNameClaim(ownIdentity, false, NO_IDENTITY, Optional.empty(), Set.of());
     }
 
-    boolean mayOverwriteReportOf(String stored) {
-        return stored.equals(ownIdentity) || overwritableIdentities.contains(stored);
+    boolean mayOverwriteReportOf(String storedIdentity) {
+        return storedIdentity.equals(ownIdentity) || overwritableIdentities.contains(storedIdentity);
     }
 
     /**
      * Decides again who owns the cluster's name, from a new read of the Redis nodes, and returns the updated state.
      *
-     * @param stored the identity in the report on each node that has responded
-     * @param replaces the identity that this cluster replaces, which is treated as {@link #NO_IDENTITY}
-     * @param nodes the total number of nodes
+     * @param storedIdentities the identity in the report on each node that has responded
+     * @param replacedClusterIdentity the identity that this cluster replaces, which is treated as {@link #NO_IDENTITY}
+     * @param nodeCount the total number of nodes
      */
-    ClusterNameClaim updatedFromStoredIdentities(List<String> stored, int nodes, String replaces) {
-        int quorum = NodeCalls.quorum(nodes);
-        List<String> claimants = stored.stream()
-                .filter(claimant -> isEligibleOwner(claimant, replaces))
+    ClusterNameClaim updatedFromStoredIdentities(List<String> storedIdentities, int nodeCount, String replacedClusterIdentity) {
+        int quorum = NodeCalls.quorum(nodeCount);
+        List<String> claimants = storedIdentities.stream()
+                .filter(claimant -> isEligibleOwner(claimant, replacedClusterIdentity))
                 .toList();
         // Rank the identities by the number of Redis nodes that have their report, and then alphabetically. All
         // competing clusters must compute the same ranking.
@@ -65,14 +65,14 @@ record ClusterNameClaim(
         Optional<String> withQuorum = ranking.stream()
                 .filter(claimant -> Collections.frequency(claimants, claimant) >= quorum)
                 .findFirst();
-        String known = withQuorum.orElse(isEligibleOwner(lastKnownOwner, replaces) ? lastKnownOwner : NO_IDENTITY);
+        String known = withQuorum.orElse(isEligibleOwner(lastKnownOwner, replacedClusterIdentity) ? lastKnownOwner : NO_IDENTITY);
         if (!known.equals(NO_IDENTITY) && !known.equals(ownIdentity)) {
             return new ClusterNameClaim(ownIdentity, false, known, Optional.of(known), Set.of());
         }
-        if (stored.size() < quorum) {
+        if (storedIdentities.size() < quorum) {
             return new ClusterNameClaim(ownIdentity, false, known, Optional.empty(), Set.of());
         }
-        int unresponsiveNodes = nodes - stored.size();
+        int unresponsiveNodes = nodeCount - storedIdentities.size();
         Optional<String> ahead = ranking.stream()
                 .filter(claimant -> !claimant.equals(ownIdentity))
                 .findFirst()
@@ -80,11 +80,11 @@ record ClusterNameClaim(
                         || Collections.frequency(claimants, other) + unresponsiveNodes >= quorum);
         Set<String> losers = ahead.isPresent()
                 ? Set.of()
-                : Stream.concat(Stream.of(NO_IDENTITY), stored.stream()).collect(Collectors.toUnmodifiableSet());
+                : Stream.concat(Stream.of(NO_IDENTITY), storedIdentities.stream()).collect(Collectors.toUnmodifiableSet());
         return new ClusterNameClaim(ownIdentity, withQuorum.isPresent(), known, ahead, losers);
     }
 
-    private boolean isEligibleOwner(String claimant, String replaces) {
-        return claimant.equals(ownIdentity) || !(claimant.equals(NO_IDENTITY) || claimant.equals(replaces));
+    private boolean isEligibleOwner(String clusterIdentity, String replacedClusterIdentity) {
+        return clusterIdentity.equals(ownIdentity) || !(clusterIdentity.equals(NO_IDENTITY) || clusterIdentity.equals(replacedClusterIdentity));
     }
 }

@@ -44,7 +44,7 @@ public final class KeptKeys {
      */
     public static List<Outcome<Boolean>> copy(
             NodeSet set, Optional<NodeResolver> resolver, List<NodeStatus.State> states) {
-        String pattern = (set.external() ? set.keys() : new NodeKeys("*")).entryKey("*");
+        String keyPattern = (set.external() ? set.keys() : new NodeKeys("*")).entryKey("*");
         return NodeCalls.fanOut(
                 set,
                 NodeCalls.CALL_TIMEOUT,
@@ -53,7 +53,7 @@ public final class KeptKeys {
                                 set,
                                 resolver,
                                 node,
-                                (_, target) -> copyFromOtherNodes(set, resolver, states, pattern, node, target))),
+                                (_, target) -> copyFromOtherNodes(set, resolver, states, keyPattern, node, target))),
                 (_, reason) -> new Outcome.Failed<>(reason));
     }
 
@@ -87,14 +87,14 @@ public final class KeptKeys {
         return isComplete;
     }
 
-    private static boolean copy(String pattern, NodeConnection source, NodeConnection target) {
+    private static boolean copy(String keyPattern, NodeConnection source, NodeConnection target) {
         String cursor = "0";
         do {
             List<?> step = (List<?>) source.call(new CommandArguments(Command.EVAL)
                     .add(KEEP_FOR_ENTRIES_SCRIPT)
                     .add(0)
                     .add(cursor)
-                    .add(pattern));
+                    .add(keyPattern));
             cursor = Replies.stringAt(step, 0);
             List<List<?>> entries =
                     step.stream().skip(1).<List<?>>map(entry -> (List<?>) entry).toList();

@@ -170,18 +170,18 @@ public final class LockBar {
 
     private NodeObservation advancePauseOnNode(
             PauseScript script,
-            String queueAs,
-            Map<Integer, SlotObservation> known,
-            Set<Integer> spared,
+            String successorToEnqueue,
+            Map<Integer, SlotObservation> previousObservations,
+            Set<Integer> stillHeldSlots,
             Predicate<String> mayDisplace) {
         Tick sent = environment.now();
         NodePauseState nodePauseState = script.runSteps(
                 slotCount,
-                queueAs,
-                slot -> Optional.ofNullable(known.get(slot))
+                successorToEnqueue,
+                slot -> Optional.ofNullable(previousObservations.get(slot))
                         .flatMap(at -> nextPauseScriptStep(at, sent, mayDisplace))
                         .orElse(
-                                spared.contains(slot)
+                                stillHeldSlots.contains(slot)
                                         ? PauseScript.STEP_PAUSE_IF_ENTRY_EXISTS
                                         : PauseScript.STEP_PAUSE));
         // Time an unchanged lease from the arrival of the response, as waiters do, so that its age is never
@@ -189,7 +189,7 @@ public final class LockBar {
         Tick received = environment.now();
         Map<Integer, SlotObservation> updated = new HashMap<>();
         nodePauseState.unpausedSlots().forEach((slot, open) -> {
-            SlotObservation earlier = known.get(slot);
+            SlotObservation earlier = previousObservations.get(slot);
             updated.put(
                     slot, earlier != null && earlier.slot.equals(open) ? earlier : new SlotObservation(open, received));
         });

@@ -35,7 +35,7 @@ record NodeClients(
      * The number of connections per IP address that are never closed as surplus. A sidecar has one connection, or
      * briefly two.
      */
-    private static final int ALLOWED_CONNECTIONS_PER_ADDRESS = 8;
+    private static final int PROTECTED_CONNECTIONS_PER_ADDRESS = 8;
 
     private record Client(String id, String address, String user) {}
 
@@ -45,7 +45,7 @@ record NodeClients(
 
     /**
      * Closes connections of the Redis user that has the most, until a fifth of the connection limit is free, and
-     * returns that user. The oldest {@link #ALLOWED_CONNECTIONS_PER_ADDRESS} connections from each IP address stay
+     * returns that user. The oldest {@link #PROTECTED_CONNECTIONS_PER_ADDRESS} connections from each IP address stay
      * open.
      */
     Optional<String> closeSurplusConnections() {
@@ -54,7 +54,7 @@ record NodeClients(
                         .max(Comparator.comparingInt(List::size));
         busiest.ifPresent(clients -> clients.stream().collect(Collectors.groupingBy(Client::address)).values().stream()
                 .flatMap(ofAddress ->
-                        ofAddress.stream().limit(Math.max(0, ofAddress.size() - ALLOWED_CONNECTIONS_PER_ADDRESS)))
+                        ofAddress.stream().limit(Math.max(0, ofAddress.size() - PROTECTED_CONNECTIONS_PER_ADDRESS)))
                 .limit(connectedClients - maxClients * 4 / 5)
                 .forEach(client -> adminConnection.call(command(Command.CLIENT, "KILL", "ID", client.id))));
         return busiest.map(clients -> clients.getFirst().user);

@@ -43,7 +43,7 @@ final class RedisLockNode implements LockNode {
      * caller continues once a quorum has replied, so the slowest Redis node often still has the previous call in
      * flight.
      */
-    private static final int MAX_PIPELINE_DEPTH = 2;
+    private static final int MAX_PIPELINE_DEPTH_FOR_QUEUED_REQUESTS = 2;
 
     /**
      * The maximum number of requests in one call. It also limits the calls in flight when subscription commands and
@@ -181,13 +181,13 @@ final class RedisLockNode implements LockNode {
 
     @Override
     public Subscription subscribe(String lock, Runnable missed, Consumer<Reply.Observed> observer) {
-        String name = set.keys().entryKey(lock);
+        String channelName = set.keys().entryKey(lock);
         var added = new Subscriptions.Observer(missed, observer);
         serialExecutor.add(() -> {
             connectOnFirstUse();
-            subscriptions.addObserver(name, added);
+            subscriptions.addObserver(channelName, added);
         });
-        return () -> serialExecutor.add(() -> subscriptions.removeObserver(name, added));
+        return () -> serialExecutor.add(() -> subscriptions.removeObserver(channelName, added));
     }
 
     @Override
@@ -240,7 +240,7 @@ final class RedisLockNode implements LockNode {
         }
     }
 
-    private void onConnected(NodeConnection fresh, Handshake checked, Optional<AdmissionMarker> admitted) {
+    private void onConnected(NodeConnection fresh, Handshake completedHandshake, Optional<AdmissionMarker> reportedMarker) {
         isConnecting = false;
         if (closed
                 || (connection != null && (!isUnresponsive(environment.now()) || hasUnhandledResponse(connection)))) {
@@ -249,7 +249,7 @@ final class RedisLockNode implements LockNode {
         }
         closeCurrentConnection(Failures.RESPONSE_TIMED_OUT);
         disconnectFailure = null;
-        handshake = checked;
+        handshake = completedHandshake;
         connection = fresh;
         try {
             fresh.startReaderThread(
@@ -268,7 +268,7 @@ final class RedisLockNode implements LockNode {
             disconnectOnError(e);
             return;
         }
-        admissionMarker = admitted.orElse(null);
+        admissionMarker = reportedMarker.orElse(null);
         subscriptions.onConnected();
         scheduleCallback(connectionListener);
         write();
@@ -389,7 +389,7 @@ final class RedisLockNode implements LockNode {
     private void write() {
         while (connection != null
                 && ((!priorityCalls.isEmpty() && callsInFlight.size() < MAX_BATCH_SIZE)
-                        || (!nextQueueToSend().isEmpty() && callsInFlight.size() < MAX_PIPELINE_DEPTH))) {
+                        || (!nextQueueToSend().isEmpty() && callsInFlight.size() < MAX_PIPELINE_DEPTH_FOR_QUEUED_REQUESTS))) {
             NodeCall call = priorityCalls.isEmpty() ? takeNextBatch() : priorityCalls.remove();
             if (call != null) {
                 write(connection, call);
@@ -520,13 +520,13 @@ final class RedisLockNode implements LockNode {
         if (set.external()
                 && call.hasLockRequests()
                 && call.admissionMarker != null
-                && answer instanceof List<?> sendAndIdentifyServer) {
+                && answer instanceof List<?> membersAndAnswers) {
             // Identify the server by the admission marker that the call carried. That is safe, because a server
             // executes lock requests only if it stores the same marker.
             Members members = Replies.parseMembers(
-                    Replies.stringAt(sendAndIdentifyServer, 0), set.nodes().size());
+                    Replies.stringAt(membersAndAnswers, 0), set.nodes().size());
             voter = Optional.of(new Voter(nodeIndex, call.admissionMarker.generation(), members));
-            answers = (List<?>) sendAndIdentifyServer.get(1);
+            answers = (List<?>) membersAndAnswers.get(1);
         } else if (set.external() && call.hasLockRequests() && !(answer instanceof JedisDataException)) {
             throw new IllegalArgumentException("a vote without its members: " + answer);
         }
@@ -598,10 +598,10 @@ final class RedisLockNode implements LockNode {
         }
     }
 
-    private void checkTimeouts(Tick setAt, long delay) {
+    private void checkTimeouts(Tick scheduledAt, long delay) {
         isTimeoutCheckScheduled = false;
         Tick now = environment.now();
-        long stalled = timeouts.detectProcessStallNanos(setAt, delay, now);
+        long stalled = timeouts.detectProcessStallNanos(scheduledAt, delay, now);
         if (stalled > 0) {
             forEachPending(pendingRequest -> pendingRequest.ageStopwatch.exclude(stalled, now));
         }
@@ -651,9 +651,9 @@ final class RedisLockNode implements LockNode {
 
     // Notifications.
 
-    private void subscribe(Command command, String name) {
+    private void subscribe(Command command, String channelName) {
         if (connection != null) {
-            priorityCalls.add(new NodeCall(command, name));
+            priorityCalls.add(new NodeCall(command, channelName));
         }
     }
 

@@ -71,11 +71,11 @@ final class Timeouts {
      * @param delay the delay with which the check was scheduled
      * @return how long this process was frozen or starved of CPU, which must not count against the node
      */
-    long detectProcessStallNanos(Tick setAt, long delay, Tick now) {
+    long detectProcessStallNanos(Tick checkScheduledAt, long delay, Tick now) {
         if (now.leastSince(timeoutFactorSetAt) >= TIMEOUT_FACTOR_TTL_NANOS) {
             timeoutFactor = 1;
         }
-        long late = now.mostSince(setAt) - delay;
+        long late = now.mostSince(checkScheduledAt) - delay;
         long stalled = late > 2 * CHECK_INTERVAL_NANOS ? late : 0;
         unresponsiveStopwatch.exclude(stalled, now);
         return stalled;
