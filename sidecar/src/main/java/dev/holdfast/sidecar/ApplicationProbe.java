@@ -26,7 +26,7 @@ final class ApplicationProbe implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger("application");
 
     /** The default timeout of a kubelet's probes. */
-    private static final int TIMEOUT_MILLIS = 1000;
+    private static final int CONNECT_AND_READ_TIMEOUT_MILLIS = 1000;
 
     private final Election election;
     private final Runnable onSuccess;
@@ -173,8 +173,8 @@ final class ApplicationProbe implements AutoCloseable {
         try {
             URI uri = URI.create("http://127.0.0.1:" + healthCheck.port() + healthCheck.path());
             HttpURLConnection connection = (HttpURLConnection) uri.toURL().openConnection(Proxy.NO_PROXY);
-            connection.setConnectTimeout(TIMEOUT_MILLIS);
-            connection.setReadTimeout(TIMEOUT_MILLIS);
+            connection.setConnectTimeout(CONNECT_AND_READ_TIMEOUT_MILLIS);
+            connection.setReadTimeout(CONNECT_AND_READ_TIMEOUT_MILLIS);
             connection.setInstanceFollowRedirects(false);
             connection.setRequestProperty("User-Agent", "holdfast");
             // Disable keep-alive, as the kubelet does. The application might close an idle connection just as the next

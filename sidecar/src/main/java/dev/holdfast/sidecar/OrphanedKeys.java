@@ -32,7 +32,7 @@ final class OrphanedKeys {
     void onContainerRestarts(ContainerRestarts updated) {
         containerRestarts = updated;
         if (!updated.hasAnyRestartedSince(wallClock.instant().minus(POST_RESTART_GRACE_PERIOD))) {
-            keysUnusedSinceRestart()
+            autoRenewKeysUnusedSinceRestart()
                     .filter(key -> updated.haveAllRestartedSince(lastUsedAt(key)))
                     .forEach(KeyLease::releaseAsAbandoned);
         }
@@ -42,11 +42,11 @@ final class OrphanedKeys {
      * Counts the keys of a lock that have not been used since a container restarted. They are still held, because
      * another container may rely on them.
      */
-    long count(String lock) {
-        return keysUnusedSinceRestart().filter(key -> key.lock().equals(lock)).count();
+    long countPossiblyOrphanedKeys(String lock) {
+        return autoRenewKeysUnusedSinceRestart().filter(key -> key.lock().equals(lock)).count();
     }
 
-    private Stream<KeyLease> keysUnusedSinceRestart() {
+    private Stream<KeyLease> autoRenewKeysUnusedSinceRestart() {
         return keyLeaseRegistry.heldLeases().stream()
                 .filter(key -> key.autoRenew() && key.caller().kind() != Caller.Kind.STREAM)
                 .filter(key -> containerRestarts.hasAnyRestartedSince(lastUsedAt(key)));

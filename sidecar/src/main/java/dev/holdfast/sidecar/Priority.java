@@ -53,7 +53,7 @@ final class Priority {
     private boolean isCpuStarved;
     private boolean isUnreachableFromKubernetes;
     private boolean wasNeverReady;
-    private boolean hasHandOverTimeout;
+    private boolean isHandOverTimeoutConfigured;
     private boolean isCheckForWaitingPodPending;
     private volatile Set<Flag> podConditionFlags = Set.of();
 
@@ -81,8 +81,8 @@ final class Priority {
     }
 
     /** Records whether the lock sets a hand-over timeout. This affects only {@link #podConditionFlags}, not the priority. */
-    synchronized void setHasHandOverTimeout(boolean isSet) {
-        hasHandOverTimeout = isSet;
+    synchronized void setHandOverTimeoutConfigured(boolean isSet) {
+        isHandOverTimeoutConfigured = isSet;
         publishPriorityAndFlags();
     }
 
@@ -200,7 +200,7 @@ final class Priority {
             case FAILING -> priorityFromContainerState == Standing.FAILING;
             case NEVER_ASKED -> canApplicationLowerPriority && workerReport.demand() == Demand.NONE;
             case ASKING -> isApplicationWaitingForLock() || workerReport.status() == Status.WORKER_AVAILABLE;
-            case HAND_OVER_TIMEOUT -> hasHandOverTimeout;
+            case HAND_OVER_TIMEOUT -> isHandOverTimeoutConfigured;
             case SUPERVISED, SHORT_OF_CPU -> false; // PodConditions adds these.
         };
     }

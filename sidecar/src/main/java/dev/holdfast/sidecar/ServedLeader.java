@@ -83,7 +83,7 @@ final class ServedLeader implements ServedLock {
         election.suspend(config.suspend());
         preferenceRank.setPreferredLabels(config.preferredLabels());
         priority.setIdleUntil(config.idleUntil());
-        priority.setHasHandOverTimeout(config.handOverTimeout().isPresent());
+        priority.setHandOverTimeoutConfigured(config.handOverTimeout().isPresent());
         config.appHealth().ifPresent(health -> {
             boolean presumedHealthy = startPolicy.isPresumedHealthyBeforeFirstProbe() || hasResumedSavedLease;
             election.allow(Condition.HEALTHY, presumedHealthy);
@@ -101,7 +101,7 @@ final class ServedLeader implements ServedLock {
         preferenceRank.setPreferredLabels(updated.preferredLabels());
         priority.setIdleUntil(updated.idleUntil());
         election.setHandOverTimeout(updated.handOverTimeout());
-        priority.setHasHandOverTimeout(updated.handOverTimeout().isPresent());
+        priority.setHandOverTimeoutConfigured(updated.handOverTimeout().isPresent());
         if (!updated.lock().equals(before.lock())) {
             election.change(updated.lock());
         }

@@ -140,7 +140,7 @@ public final class SidecarMain {
         OrphanedKeys orphans = new OrphanedKeys(keyLeaseRegistry, Clock.systemUTC());
         pod.observe(view -> environment.after(0, () -> orphans.onContainerRestarts(view.containerRestarts())));
         metrics.registerOrphanedKeysGauge(
-                locks.ofType(ServedMutex.class).map(ServedMutex::name).toList(), orphans::count);
+                locks.ofType(ServedMutex.class).map(ServedMutex::name).toList(), orphans::countPossiblyOrphanedKeys);
         this.podTermination = new PodTerminationWatch(environment, pod, this::onKillDeadlineKnown);
         new ReadinessWatch(environment, pod, locks::setHasBeenReady, locks::isIdleForAnyLockBecauseNeverReady).start();
         this.podWatch = startPolicy.startPodWatch(
@@ -412,21 +412,21 @@ public final class SidecarMain {
     }
 
     /** Hands over the auto-renewed keys while no application container is running. */
-    private void onApplicationRunningChanged(boolean runs) {
-        if (!runs) {
+    private void onApplicationRunningChanged(boolean isRunning) {
+        if (!isRunning) {
             keyLeaseRegistry.releaseAbandonedAutoRenewKeys();
         }
     }
 
     /** Limits all leases to the time that is left until the kubelet kills the application. */
-    private void onKillDeadlineKnown(Duration left) {
-        enginesByNodeSetUid.values().forEach(nodes -> nodes.promiseNoMoreThan(left));
+    private void onKillDeadlineKnown(Duration timeUntilKill) {
+        enginesByNodeSetUid.values().forEach(nodes -> nodes.promiseNoMoreThan(timeUntilKill));
         locks.all().forEach(ServedLock::stopAcquiring);
         // Schedule the release only if the application polls, and so stops when its validity ends. Any other
         // application keeps its locks until the sidecar gets SIGTERM, the only proof that the kubelet is killing it.
         if (!startPolicy.mayApplicationWorkWithoutPolling()) {
-            enginesByNodeSetUid.values().forEach(nodes -> nodes.expireAfter(left));
-            environment.after(left.toNanos(), () -> {
+            enginesByNodeSetUid.values().forEach(nodes -> nodes.expireAfter(timeUntilKill));
+            environment.after(timeUntilKill.toNanos(), () -> {
                 locks.stop(Election::stop);
                 keyLeaseRegistry.stop();
             });

@@ -59,7 +59,7 @@ class OrphanedKeysTest {
 
             await().during(ofMillis(200))
                     .until(() -> keyLeaseRegistry.heldLeases().isEmpty() != isKept);
-            assertThat(orphans.count("orders")).isEqualTo(reported);
+            assertThat(orphans.countPossiblyOrphanedKeys("orders")).isEqualTo(reported);
         }
     }
 }
