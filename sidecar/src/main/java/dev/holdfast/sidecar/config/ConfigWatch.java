@@ -42,7 +42,7 @@ public final class ConfigWatch implements AutoCloseable {
     private final Thread thread = Thread.ofVirtual().name("config-watch").unstarted(this::run);
     private @Nullable FileVersion lockFolderVersion;
     private List<Path> lockFiles = List.of();
-    private List<String> loggedErrors = List.of();
+    private List<String> errorsOfPreviousPoll = List.of();
 
     /**
      * Creates a watch. It does not poll before {@link #start}.
@@ -90,10 +90,10 @@ public final class ConfigWatch implements AutoCloseable {
                 readLabels(errors);
                 configByLock.keySet().forEach(lock -> readResignAnnotation(lock, errors));
                 errors.stream()
-                        .filter(error -> !loggedErrors.contains(error))
+                        .filter(error -> !errorsOfPreviousPoll.contains(error))
                         .forEach(error ->
                                 log.atError().addKeyValue("reason", error).log("invalid configuration change ignored"));
-                loggedErrors = errors;
+                errorsOfPreviousPoll = errors;
             }
         } catch (InterruptedException _) {
             Thread.currentThread().interrupt();
