@@ -29,7 +29,7 @@ final class ClusterHolderRoutes {
     private static final int MAX_HEALTH_PORT_WAITING_CALLS = 100;
 
     private final Locks locks;
-    private final Map<String, InspectionCoalescer> holderReadersByLock = new HashMap<>();
+    private final Map<String, InspectionCoalescer> inspectionCoalescersByLock = new HashMap<>();
 
     /** The number of requests on the health port that are waiting for Redis. Only that port's event loop uses it. */
     private int healthPortWaitingCallCount;
@@ -38,7 +38,7 @@ final class ClusterHolderRoutes {
         this.locks = locks;
         locks.leaderLocksByName()
                 .forEach((name, lock) ->
-                        holderReadersByLock.put(name, new InspectionCoalescer(lock.election()::inspect)));
+                        inspectionCoalescersByLock.put(name, new InspectionCoalescer(lock.election()::inspect)));
     }
 
     void registerRoutes(Routes routes) {
@@ -95,7 +95,7 @@ final class ClusterHolderRoutes {
      * Redis still remembers the last holder that it saw.
      */
     private void inspectAndRespond(Call call, Election election, boolean isOnHealthPort) {
-        Objects.requireNonNull(holderReadersByLock.get(election.lock())).whenInspected(call, found -> {
+        Objects.requireNonNull(inspectionCoalescersByLock.get(election.lock())).whenInspected(call, found -> {
             if (respondIfLeader(call, election, isOnHealthPort)) {
                 return;
             }

@@ -44,7 +44,7 @@ final class DaprRoutes {
     private final String podName;
     private final Map<String, Mutex> mutexesByStoreName;
     private final Set<String> shardedLockNames;
-    private final Map<CallerDigest, KeyLease> leasesByOwner = new ConcurrentHashMap<>();
+    private final Map<CallerDigest, KeyLease> leasesByKeyAndOwnerDigest = new ConcurrentHashMap<>();
     private final Set<String> locksWarnedOfSeveralHolders = ConcurrentHashMap.newKeySet();
 
     DaprRoutes(String podName, Locks locks) {
@@ -139,13 +139,13 @@ final class DaprRoutes {
     }
 
     private void indexLeaseByOwner(CallerDigest owner, KeyLease lease) {
-        leasesByOwner.put(owner, lease);
-        lease.whenEnded().thenRun(() -> leasesByOwner.remove(owner, lease));
+        leasesByKeyAndOwnerDigest.put(owner, lease);
+        lease.whenEnded().thenRun(() -> leasesByKeyAndOwnerDigest.remove(owner, lease));
     }
 
     private void unlock(Call call, Mutex mutex, DaprBody body) {
         KeyAndOwner wanted = parseKeyAndOwner(mutex, body);
-        KeyLease mine = leasesByOwner.get(wanted.owner());
+        KeyLease mine = leasesByKeyAndOwnerDigest.get(wanted.owner());
         CompletableFuture<Integer> status = mine == null
                 ? mutex.inspect(wanted.key()).thenApply(DaprRoutes::unlockStatusForNonOwner)
                 : mine.release(Optional.empty())

@@ -25,7 +25,7 @@ public final class HealthServer {
      * The maximum number of startup probe requests that are held open at once. The kubelet sends only one at a time.
      * The limit keeps other clients from occupying all connections.
      */
-    private static final int MAX_WAITING_CALLS = 10;
+    private static final int MAX_WAITING_STARTUP_PROBES = 10;
 
     /** The memory limit for incomplete requests and unread responses. */
     private static final int MAX_BUFFERED_BYTES = 1 << 20;
@@ -49,7 +49,7 @@ public final class HealthServer {
         this.locksRequiredForStart =
                 locksRequiredForStart.stream().map(ElectionEventDispatcher::new).toList();
         Connections connections =
-                new Connections(vertx, new Connections.Limits(MAX_CONNECTIONS, MAX_WAITING_CALLS, MAX_BUFFERED_BYTES));
+                new Connections(vertx, new Connections.Limits(MAX_CONNECTIONS, MAX_WAITING_STARTUP_PROBES, MAX_BUFFERED_BYTES));
         // The probes do not check whether Redis is reachable, apart from a limited wait at startup. A Redis outage is
         // no reason to restart the sidecar or to block a rollout.
         this.routes = new Routes(vertx, connections, _ -> Optional.empty())

@@ -20,7 +20,7 @@ record LeaderLock(
      * Returns the leadership state for a request without a worker id. If this pod leads, a hand-over then waits until
      * the returned validity has expired. Call it on the event loop.
      */
-    Leadership grantValidity() {
+    Leadership grantValidityWithoutWorkerId() {
         return workers.grantValidityWithoutWorkerId(election);
     }
 
@@ -47,7 +47,7 @@ record LeaderLock(
      */
     CompletableFuture<Boolean> resign(
             Optional<String> worker, long token, boolean wasKilled, Supplier<Optional<Duration>> standDown) {
-        if (!workers.resign(worker, election, token)) {
+        if (!workers.endAssignmentOfResigningWorker(worker, election, token)) {
             return CompletableFuture.completedFuture(false);
         }
         if (!wasKilled) {
@@ -60,8 +60,8 @@ record LeaderLock(
      * Whether the lock counts as held for a request without a worker id. During a hand-over, this is true only while
      * such a request can still get validity. It is false while the hand-over merely waits for a worker to finish.
      */
-    boolean isHeld() {
+    boolean isHeldForRequestWithoutWorkerId() {
         return election.leadership() instanceof Leadership.Leading leading
-                && (!leading.handingOver() || grantValidity() instanceof Leadership.Leading);
+                && (!leading.handingOver() || grantValidityWithoutWorkerId() instanceof Leadership.Leading);
     }
 }

@@ -139,7 +139,7 @@ final class LeaderRoutes {
             lock.workers().recordRequestWithoutWorkerId(call);
             Tick requestedAt = election.now();
             ElectionEventDispatcher.longPoll(
-                    call, List.of(lock.eventDispatcher()), lock::isHeld, timeout.orElse(DEFAULT_WAIT_TIMEOUT), () -> {
+                    call, List.of(lock.eventDispatcher()), lock::isHeldForRequestWithoutWorkerId, timeout.orElse(DEFAULT_WAIT_TIMEOUT), () -> {
                         // Measure the wait before computing the validity. The client adds both to its request time to
                         // get its deadline. In the opposite order, a process pause between the two steps would make
                         // that deadline too late.
@@ -179,7 +179,7 @@ final class LeaderRoutes {
         Optional<WorkerCoordinator.PollResponse> polled = call.workerHeaders()
                 .map(worker -> lock.poll(worker.id(), worker.fencingTokens(), call.isSingleTermRun()));
         Leadership leadership = polled.map(it -> LockWorkers.leadershipForWorker(lock.election(), it.validityByTerm()))
-                .orElseGet(lock::grantValidity);
+                .orElseGet(lock::grantValidityWithoutWorkerId);
         JsonObject json = LockState.render(lock.election(), leadership);
         polled.ifPresent(it -> LockState.addTimingFields(json, lock.election(), it.pollAfter()));
         if (call.isFromHoldfastRun()) {
@@ -253,7 +253,7 @@ final class LeaderRoutes {
         @Override
         public State state(boolean willBeSent) {
             Election election = lock.election();
-            JsonObject json = LockState.render(election, willBeSent ? lock.grantValidity() : election.leadership());
+            JsonObject json = LockState.render(election, willBeSent ? lock.grantValidityWithoutWorkerId() : election.leadership());
             return new State(json, lock.eventDispatcher().isLeaseAtRiskOfExpiry() && json.getBoolean("held"));
         }
 

@@ -211,7 +211,7 @@ final class LockWorkers implements WorkerHost {
      * Ends the calling worker's assignment to the term with this fencing token. Returns false if the term is not
      * assigned to that worker, and true for a request without a worker id.
      */
-    boolean resign(Optional<String> worker, Election election, long token) {
+    boolean endAssignmentOfResigningWorker(Optional<String> worker, Election election, long token) {
         return worker.map(id -> workerCoordinator.resign(id, findTerm(election, token)))
                 .orElse(true);
     }
@@ -272,14 +272,14 @@ final class LockWorkers implements WorkerHost {
     /**
      * Registers a worker that uses the shared event stream of its process.
      *
-     * @param wake asks the worker to poll; must not call back into this object
+     * @param promptToPoll asks the worker to poll; must not call back into this object
      * @return the callback to run when the worker stops using that stream
      */
-    Consumer<WorkerCoordinator.DisconnectCause> connectViaProcessStream(String worker, Runnable wake) {
-        promptWorkerToPollCallbacks.add(wake);
+    Consumer<WorkerCoordinator.DisconnectCause> connectViaProcessStream(String worker, Runnable promptToPoll) {
+        promptWorkerToPollCallbacks.add(promptToPoll);
         workerCoordinator.onConnected(worker);
         return disconnectCause -> {
-            promptWorkerToPollCallbacks.remove(wake);
+            promptWorkerToPollCallbacks.remove(promptToPoll);
             workerCoordinator.onDisconnected(worker, disconnectCause);
         };
     }

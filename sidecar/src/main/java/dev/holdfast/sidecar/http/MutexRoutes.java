@@ -78,7 +78,7 @@ final class MutexRoutes {
             }
             // Shows a held slot if there is one, otherwise the slot that is free soonest.
             Inspection shown = slots.stream()
-                    .min(Comparator.comparing(MutexRoutes::timeUntilFree))
+                    .min(Comparator.comparing(MutexRoutes::timeUntilFreeOrNegativeIfHeld))
                     .orElseThrow();
             boolean isMultiCluster = mutex.cluster().isPresent();
             JsonObject json = slotJson(shown, isMultiCluster)
@@ -95,7 +95,7 @@ final class MutexRoutes {
         });
     }
 
-    private static Duration timeUntilFree(Inspection slot) {
+    private static Duration timeUntilFreeOrNegativeIfHeld(Inspection slot) {
         return switch (slot) {
             case Inspection.HeldBy _ -> Duration.ofNanos(-1);
             case Inspection.Kept(var left) -> left;
@@ -168,8 +168,8 @@ final class MutexRoutes {
      * Cancels the acquire request with this request id, and releases its lease if it has one. The id is remembered as
      * cancelled, because the cancellation may overtake the original request, or the close of that request's connection.
      */
-    private void handleCancel(Call call, Mutex mutex, AcquireOptions acquireOptions, Optional<CallerDigest> id) {
-        CallerDigest known = id.orElseThrow(
+    private void handleCancel(Call call, Mutex mutex, AcquireOptions acquireOptions, Optional<CallerDigest> requestDigest) {
+        CallerDigest known = requestDigest.orElseThrow(
                 () -> new BadRequestException("Holdfast-Cancel needs the requestId of the request to cancel"));
         idempotencyCache.cancel(known, acquireOptions, mutex.now()).ifPresent(outcome -> {
             if (!outcome.complete(new Outcome.Cancelled())) {
@@ -242,11 +242,11 @@ final class MutexRoutes {
             Mutex mutex,
             Acquirer acquirer,
             AcquireOptions acquireOptions,
-            CallerDigest id,
-            CachedRequest earlier,
+            CallerDigest requestDigest,
+            CachedRequest earlierRequest,
             Tick requestedAt) {
-        CompletableFuture<Outcome> outcome = earlier.outcome();
-        if (!earlier.acquireOptions().equals(acquireOptions)) {
+        CompletableFuture<Outcome> outcome = earlierRequest.outcome();
+        if (!earlierRequest.acquireOptions().equals(acquireOptions)) {
             call.reject(new Problem(
                     409, "Conflict", "this requestId was sent before with other parameters; use another requestId"));
         } else if (outcome == null) {
@@ -265,8 +265,8 @@ final class MutexRoutes {
                     case null, default -> {
                         // The client of the earlier request disconnected while waiting, or without reading the
                         // response, so acquire again.
-                        idempotencyCache.forget(id, earlier);
-                        acquire(call, mutex, acquirer, acquireOptions, Optional.of(id), requestedAt);
+                        idempotencyCache.forget(requestDigest, earlierRequest);
+                        acquire(call, mutex, acquirer, acquireOptions, Optional.of(requestDigest), requestedAt);
                     }
                 }
             });

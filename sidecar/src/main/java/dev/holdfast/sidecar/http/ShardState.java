@@ -108,7 +108,7 @@ final class ShardState {
      */
     JsonObject poll(Call call, boolean wantsMore, boolean isFinished) {
         BiPredicate<Election, Long> tryFinish =
-                (election, token) -> isFinished && workers.resign(call.workerId(), election, token);
+                (election, token) -> isFinished && workers.endAssignmentOfResigningWorker(call.workerId(), election, token);
         if (call.workerHeaders().isEmpty()) {
             return render(workers::grantValidityWithoutWorkerId, true, tryFinish);
         }

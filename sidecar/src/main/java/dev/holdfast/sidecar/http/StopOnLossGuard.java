@@ -139,16 +139,16 @@ public final class StopOnLossGuard {
      * Grants validity on all locks, or returns why that is impossible. It checks all locks first, so that a failing
      * probe grants nothing and does not delay the hand-over of the other locks.
      */
-    private Optional<FailedProbe> tryGrantValidity(Duration time) {
-        return findProbeFailure(Election::leadership).or(() -> findProbeFailure(election -> election.promise(time)));
+    private Optional<FailedProbe> tryGrantValidity(Duration validity) {
+        return findProbeFailure(Election::leadership).or(() -> findProbeFailure(election -> election.promise(validity)));
     }
 
-    private Optional<FailedProbe> findProbeFailure(Function<Election, Leadership> state) {
+    private Optional<FailedProbe> findProbeFailure(Function<Election, Leadership> leadershipOf) {
         if (permanentFailure != null) {
             return Optional.of(permanentFailure);
         }
         for (Election election : elections) {
-            if (!(state.apply(election) instanceof Leadership.Leading leading) || leading.handingOver()) {
+            if (!(leadershipOf.apply(election) instanceof Leadership.Leading leading) || leading.handingOver()) {
                 return Optional.of(new FailedProbe("this pod does not hold lock " + election.lock(), false));
             }
             if (isValidityTooShort(leading)) {
@@ -167,8 +167,8 @@ public final class StopOnLossGuard {
 
     private void onEvent(Election election, ElectionEvent event) {
         switch (event) {
-            case ElectionEvent.HandingOver handingOver -> onTermEnded(election, handingOver.reason());
-            case ElectionEvent.Lost lost -> onTermEnded(election, lost.reason());
+            case ElectionEvent.HandingOver handingOver -> onTermEndingOrEnded(election, handingOver.reason());
+            case ElectionEvent.Lost lost -> onTermEndingOrEnded(election, lost.reason());
             default -> {}
         }
     }
@@ -177,7 +177,7 @@ public final class StopOnLossGuard {
      * Fails all future liveness probes when a term ends, or its hand-over begins, after the containers have started.
      * They must not continue under a later fencing token, because another pod may have held the lock in between.
      */
-    private synchronized void onTermEnded(Election election, Reason reason) {
+    private synchronized void onTermEndingOrEnded(Election election, Reason reason) {
         if (!hasProbeSucceeded || permanentFailure != null) {
             return;
         }
