@@ -91,7 +91,7 @@ record PodCondition(
         if (!owned.isEmpty()) {
             return held(lock, report, flags, nextShardCount);
         }
-        CandidateReport without = shards.isSuspended() ? CandidateReport.suspended() : noShardReport(shards, elections);
+        CandidateReport without = shards.isSuspended() ? CandidateReport.suspended() : candidateReportForPodOwningNoShard(shards, elections);
         String message =
                 ConditionMessage.of(without, flags).readyFor(nextShardCount).text();
         return new PodCondition(lock, false, without.reason(), message, 0, 0, report);
@@ -101,7 +101,7 @@ record PodCondition(
      * Explains why this pod owns no shard. All shards use the same Redis nodes, so the first shard's election state
      * stands for all shards.
      */
-    private static CandidateReport noShardReport(Shards shards, List<Election> elections) {
+    private static CandidateReport candidateReportForPodOwningNoShard(Shards shards, List<Election> elections) {
         return switch (elections.getFirst().leadership()) {
             case Leadership.NoQuorum _ -> noQuorumReport(elections.getFirst());
             case Leadership.Starting _ -> CandidateReport.starting();

@@ -103,7 +103,7 @@ public final class PodConditions implements OwnPod {
     private final Map<String, Supplier<PodCondition>> conditionSuppliersByLock = new TreeMap<>();
     private final Map<String, PodCondition> desiredConditionsByLock = new TreeMap<>();
     private final Map<String, Instant> lastTransitionTimesByLock = new HashMap<>();
-    private final Map<String, Integer> confirmedShardCountsByLock = new HashMap<>();
+    private final Map<String, Integer> confirmedPendingShardCountsByLock = new HashMap<>();
 
     /** The conditions that the API server is known to have stored, by lock name. */
     private final Map<String, PodCondition> appliedConditionsByLock = new HashMap<>();
@@ -140,7 +140,7 @@ public final class PodConditions implements OwnPod {
     private long nextResyncAtNanos;
     private long applicationDownSinceNanos = NEVER;
     private long applicationCheckedAtNanos;
-    private long lastResponseAtNanos;
+    private long lastPatchAttemptEndedAtNanos;
 
     /**
      * Creates an instance that sends nothing until {@link #start}.
@@ -179,7 +179,7 @@ public final class PodConditions implements OwnPod {
         maintainCondition(
                 shards.lock(),
                 () -> PodCondition.of(
-                        shards, flagsOf(shards), confirmedShardCountsByLock.getOrDefault(shards.lock(), 0)));
+                        shards, flagsOf(shards), confirmedPendingShardCountsByLock.getOrDefault(shards.lock(), 0)));
         shards.observe(() -> onLockChanged(shards.lock()));
         shards.forEachElection((election, _) -> election.observe(event -> {
             if (!(event instanceof ElectionEvent.HolderChanged)) {
@@ -215,8 +215,8 @@ public final class PodConditions implements OwnPod {
     /**
      * Reports to the operator that this pod is ready for a new shard count. A count of 0 withdraws the confirmation.
      */
-    public synchronized void confirmShardCountChange(String lock, int shards) {
-        confirmedShardCountsByLock.put(lock, shards);
+    public synchronized void confirmShardCountChange(String lock, int pendingShardCount) {
+        confirmedPendingShardCountsByLock.put(lock, pendingShardCount);
         sendOrSchedulePatch();
     }
 
@@ -332,12 +332,12 @@ public final class PodConditions implements OwnPod {
         sendOrSchedulePatch(conditionSuppliersByLock.keySet());
     }
 
-    private void sendOrSchedulePatch(Set<String> changed) {
+    private void sendOrSchedulePatch(Set<String> changedLocks) {
         nextPatchTimer.cancel();
         if (!isStarted || readers.isPodGone() || (finalPatchResult.isDone() && !mustPatchEvenIfUnchanged)) {
             return;
         }
-        changed.forEach(this::refreshDesiredCondition);
+        changedLocks.forEach(this::refreshDesiredCondition);
         if (inFlightPatch != null) {
             // Abandon the request in flight if it reports a lock as held that has since been lost. The loss must be
             // reported now, and that response may never come. A CPU-starved sidecar waits instead, because abandoning
@@ -353,7 +353,7 @@ public final class PodConditions implements OwnPod {
         }
         long due = Math.min(nextPatchAtNanos(now), nextResyncAtNanos);
         if (isCpuStarved && !mustPatchEvenIfUnchanged) {
-            due = Math.max(due, lastResponseAtNanos + MIN_PATCH_INTERVAL_WHILE_STARVED.toNanos());
+            due = Math.max(due, lastPatchAttemptEndedAtNanos + MIN_PATCH_INTERVAL_WHILE_STARVED.toNanos());
         }
         if (due <= now) {
             send();
@@ -445,7 +445,7 @@ public final class PodConditions implements OwnPod {
 
     private synchronized void onPatchResult(InFlightPatch request, PatchResult result) {
         inFlightPatch = null;
-        lastResponseAtNanos = elapsedNanos();
+        lastPatchAttemptEndedAtNanos = elapsedNanos();
         request.conditions.forEach(condition -> appliedConditionsByLock.remove(condition.lock()));
         switch (result) {
             case PatchResult.Patched(var applicationState, var pod) -> {
