@@ -28,7 +28,7 @@ final class LeaseMetrics {
         0.0005, 0.001, 0.002, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5
     };
 
-    private static final double[] HANDOVER_SECONDS_BUCKETS = {0.001, 0.002, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 1, 5};
+    private static final double[] RELEASE_TO_ACQUISITION_SECONDS_BUCKETS = {0.001, 0.002, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 1, 5};
 
     /** Buckets for acquisition time, ranging from a free lock to waiting an hour for another holder. */
     private static final double[] ACQUIRE_WAIT_SECONDS_BUCKETS = {0.001, 0.005, 0.025, 0.1, 0.5, 2, 10, 60, 600, 3600};
@@ -37,11 +37,11 @@ final class LeaseMetrics {
     private static final double[] HOLD_SECONDS_BUCKETS = {0.01, 0.1, 1, 10, 60, 600, 3600, 21_600, 86_400, 604_800};
 
     private final Gauge queuedWaiters;
-    private final Counter acquisitions;
-    private final Histogram waitDurations;
-    private final Histogram handoverDurations;
-    private final Counter renewals;
-    private final Histogram renewalLatencies;
+    private final Counter acquisitionAttemptsByOutcome;
+    private final Histogram successfulAcquisitionDurations;
+    private final Histogram releaseToAcquisitionDurations;
+    private final Counter renewalAttemptsByOutcome;
+    private final Histogram successfulRenewalLatencies;
     private final Counter endedLeases;
     private final Counter resumedLeases;
     private final Histogram holdDurations;
@@ -51,20 +51,20 @@ final class LeaseMetrics {
     LeaseMetrics(MetricRegistry registry) {
         queuedWaiters = registry.gauge(
                 "holdfast_lock_waiters", "Places of this pod in the queues for the lock, one for each slot", "lock");
-        acquisitions = registry.counter(
+        acquisitionAttemptsByOutcome = registry.counter(
                 "holdfast_lock_acquisitions_total", "Ended acquisitions, by outcome", "lock", "outcome");
-        waitDurations = registry.histogram(
+        successfulAcquisitionDurations = registry.histogram(
                 "holdfast_lock_wait_duration_seconds",
                 "How long successful acquisitions took, including all waiting",
                 ACQUIRE_WAIT_SECONDS_BUCKETS,
                 "lock");
-        handoverDurations = registry.histogram(
+        releaseToAcquisitionDurations = registry.histogram(
                 "holdfast_lock_handover_duration_seconds",
                 "Time from when a waiter observes the release until it holds the lock",
-                HANDOVER_SECONDS_BUCKETS,
+                RELEASE_TO_ACQUISITION_SECONDS_BUCKETS,
                 "lock");
-        renewals = registry.counter("holdfast_lock_renewals_total", "Rounds of renewal, by outcome", "lock", "outcome");
-        renewalLatencies = registry.histogram(
+        renewalAttemptsByOutcome = registry.counter("holdfast_lock_renewals_total", "Rounds of renewal, by outcome", "lock", "outcome");
+        successfulRenewalLatencies = registry.histogram(
                 "holdfast_lock_renewal_duration_seconds",
                 "How long a quorum of Redis nodes took to renew a lease",
                 REDIS_ROUND_TRIP_SECONDS_BUCKETS,
@@ -92,11 +92,11 @@ final class LeaseMetrics {
     void initLockSeries(String lock) {
         queuedWaiters.initLabelValues(lock);
         resumedLeases.initLabelValues(lock);
-        List.of(waitDurations, handoverDurations, renewalLatencies, holdDurations)
+        List.of(successfulAcquisitionDurations, releaseToAcquisitionDurations, successfulRenewalLatencies, holdDurations)
                 .forEach(times -> times.initLabelValues(lock));
         List.of("acquired", "held", "contended", "no-quorum", "cancelled")
-                .forEach(outcome -> acquisitions.initLabelValues(lock, outcome));
-        List.of("renewed", "missed", "lost").forEach(outcome -> renewals.initLabelValues(lock, outcome));
+                .forEach(outcome -> acquisitionAttemptsByOutcome.initLabelValues(lock, outcome));
+        List.of("renewed", "missed", "lost").forEach(outcome -> renewalAttemptsByOutcome.initLabelValues(lock, outcome));
         List.of("released", "lost", "max-hold").forEach(reason -> endedLeases.initLabelValues(lock, reason));
     }
 
@@ -158,15 +158,15 @@ final class LeaseMetrics {
                 case Acquisition.NoQuorum _ -> "no-quorum";
                 case Acquisition.Cancelled _ -> "cancelled";
             };
-            acquisitions.labelValues(lock, outcome).inc();
+            acquisitionAttemptsByOutcome.labelValues(lock, outcome).inc();
             if (result instanceof Acquisition.Acquired) {
-                waitDurations.labelValues(lock).observe(durationNanos / NANOS_PER_SECOND);
+                successfulAcquisitionDurations.labelValues(lock).observe(durationNanos / NANOS_PER_SECOND);
             }
         }
 
         @Override
         public void handedOver(String name, long durationNanos) {
-            handoverDurations.labelValues(baseLockName(name)).observe(durationNanos / NANOS_PER_SECOND);
+            releaseToAcquisitionDurations.labelValues(baseLockName(name)).observe(durationNanos / NANOS_PER_SECOND);
         }
 
         @Override
@@ -177,9 +177,9 @@ final class LeaseMetrics {
                 case Renewal.Missed _ -> "missed";
                 case Renewal.Lost _ -> "lost";
             };
-            renewals.labelValues(lock, outcome).inc();
+            renewalAttemptsByOutcome.labelValues(lock, outcome).inc();
             if (result instanceof Renewal.Renewed) {
-                renewalLatencies.labelValues(lock).observe(durationNanos / NANOS_PER_SECOND);
+                successfulRenewalLatencies.labelValues(lock).observe(durationNanos / NANOS_PER_SECOND);
             }
         }
 
