@@ -73,7 +73,7 @@ public final class KeyLease implements Grant {
 
     private volatile boolean isHeldByHoldfastRun;
     private Duration leaseDuration;
-    private Tick renewedAt;
+    private Tick lastAcquiredOrRenewedByApplicationAt;
     private Environment.@Nullable Timer renewalDeadlineTimer;
 
     /**
@@ -127,7 +127,7 @@ public final class KeyLease implements Grant {
         this.keyLeaseRegistry = keyLeaseRegistry;
         this.leaseDuration = state.leaseDuration();
         this.environment = keyLeaseRegistry.environment();
-        this.renewedAt = state.renewedAt();
+        this.lastAcquiredOrRenewedByApplicationAt = state.renewedAt();
         this.lastUsedAt = environment.now();
         this.isAcknowledgedByCaller = state.isAcknowledgedByCaller();
         this.handOverReason = state.handOverReason();
@@ -163,7 +163,7 @@ public final class KeyLease implements Grant {
 
     /** Whether more than the given time has passed since the application acquired or last renewed the key. */
     synchronized boolean isUnrenewedFor(Duration time) {
-        return environment.now().mostSince(renewedAt) > time.toNanos();
+        return environment.now().mostSince(lastAcquiredOrRenewedByApplicationAt) > time.toNanos();
     }
 
     /** The time since the last response about this key, or since this process resumed it. */
@@ -282,7 +282,7 @@ public final class KeyLease implements Grant {
         Duration allowed = Collections.min(List.of(newLeaseDuration.orElse(leaseDuration), maxDuration));
         CompletableFuture<Renewal> renewal = BadRequestException.wrapValidation(() -> lease.renew(allowed));
         leaseDuration = newLeaseDuration.orElse(leaseDuration);
-        renewedAt = environment.now();
+        lastAcquiredOrRenewedByApplicationAt = environment.now();
         saveResumeState();
         scheduleRenewalDeadline();
         return renewal;
@@ -349,7 +349,7 @@ public final class KeyLease implements Grant {
                             caller,
                             acquiredAt,
                             leaseDuration,
-                            renewedAt,
+                            lastAcquiredOrRenewedByApplicationAt,
                             isAcknowledgedByCaller,
                             handOverReason,
                             group)
@@ -517,7 +517,7 @@ public final class KeyLease implements Grant {
     }
 
     private Duration timeUntilRenewalDeadline() {
-        long passed = environment.now().mostSince(renewedAt);
+        long passed = environment.now().mostSince(lastAcquiredOrRenewedByApplicationAt);
         return options.autoRenew()
                 ? Duration.ofNanos(Long.MAX_VALUE)
                 : Duration.ofNanos(Math.max(0, leaseDuration.toNanos() - passed));
