@@ -85,7 +85,7 @@ record Shutdown(
             prepareSidecarRestart();
         } else {
             handOverAll(sigtermAt);
-            if (podTermination.isPodTerminating()) {
+            if (podTermination.isPodTerminatingOrFinished()) {
                 savedState.deleteSharedMemoryFiles();
             }
         }

@@ -54,7 +54,7 @@ final class PodPriorityWatch implements PodWatch {
     private volatile boolean hasRequestSinceLastCheck;
 
     private Standing priority = Standing.STARTING;
-    private ContainersPhase containerState = ContainersPhase.WAITING;
+    private ContainersPhase containersPhase = ContainersPhase.WAITING;
     private boolean isPodTerminating;
 
     /**
@@ -63,7 +63,7 @@ final class PodPriorityWatch implements PodWatch {
      */
     private boolean hasContainerRecentlyFailed;
 
-    private @Nullable Tick firstRequestAt;
+    private @Nullable Tick firstRequestSinceStartOrFailureAt;
     private int heldLockCount;
     private int checkCountSinceLockAcquired;
     private int checkCountSinceLastRequest = CHECKS_WITHOUT_REQUEST_BEFORE_POD_READ;
@@ -99,13 +99,13 @@ final class PodPriorityWatch implements PodWatch {
 
     private synchronized void onRequestWhileHealthUnconfirmed() {
         Tick now = environment.now();
-        if (firstRequestAt == null) {
-            firstRequestAt = now;
+        if (firstRequestSinceStartOrFailureAt == null) {
+            firstRequestSinceStartOrFailureAt = now;
         }
         hasContainerRecentlyFailed &=
-                now.leastSince(firstRequestAt) < ContainersPhase.MIN_UPTIME_TO_COUNT_AS_STABLE.toNanos();
-        if (containerState == ContainersPhase.FAILING) {
-            containerState = ContainersPhase.JUST_STARTED;
+                now.leastSince(firstRequestSinceStartOrFailureAt) < ContainersPhase.MIN_UPTIME_TO_COUNT_AS_STABLE.toNanos();
+        if (containersPhase == ContainersPhase.FAILING) {
+            containersPhase = ContainersPhase.JUST_STARTED;
             podReadDelay = INITIAL_POD_READ_DELAY;
             schedulePodRead();
         }
@@ -127,15 +127,15 @@ final class PodPriorityWatch implements PodWatch {
 
     private synchronized void onPodUpdate(PodView view) {
         isPodTerminating = !(view.terminationState() instanceof TerminationState.NotTerminating);
-        if (containerState == ContainersPhase.STEADY) {
+        if (containersPhase == ContainersPhase.STEADY) {
             podReadDelay = INITIAL_POD_READ_DELAY;
         }
-        containerState = view.containersPhase();
-        if (containerState == ContainersPhase.FAILING) {
+        containersPhase = view.containersPhase();
+        if (containersPhase == ContainersPhase.FAILING) {
             hasContainerRecentlyFailed = true;
             isApplicationKnownHealthy = false;
-            firstRequestAt = null;
-        } else if (containerState == ContainersPhase.STEADY) {
+            firstRequestSinceStartOrFailureAt = null;
+        } else if (containersPhase == ContainersPhase.STEADY) {
             hasContainerRecentlyFailed = false;
             isApplicationKnownHealthy = true;
         }
@@ -147,7 +147,7 @@ final class PodPriorityWatch implements PodWatch {
     private void updatePriority() {
         Standing updated = isPodTerminating
                 ? Standing.LEAVING
-                : containerState == ContainersPhase.FAILING
+                : containersPhase == ContainersPhase.FAILING
                         ? Standing.FAILING
                         : isApplicationKnownHealthy ? Standing.WORKS : Standing.STARTING;
         if (updated != priority) {
@@ -162,7 +162,7 @@ final class PodPriorityWatch implements PodWatch {
     /** Schedules the next read of the pod, with exponential backoff, unless its containers are running steadily. */
     private void schedulePodRead() {
         podReadTimer.cancel();
-        if (containerState != ContainersPhase.STEADY) {
+        if (containersPhase != ContainersPhase.STEADY) {
             podReadTimer = environment.after(
                     minNanos(podReadDelay, heldLockCount > 0 ? MAX_POD_READ_DELAY_WHILE_HOLDING : MAX_POD_READ_DELAY),
                     this::readPodAndBackOff);
@@ -200,7 +200,7 @@ final class PodPriorityWatch implements PodWatch {
      * terminating pod keeps its locks, because its application may need them to finish.
      */
     private void yieldLocksIfPodIsFailingOrSlowToStart() {
-        boolean isGracePeriodOver = containerState != ContainersPhase.JUST_STARTED
+        boolean isGracePeriodOver = containersPhase != ContainersPhase.JUST_STARTED
                 && CHECK_INTERVAL_WHILE_HOLDING
                                 .multipliedBy(checkCountSinceLockAcquired)
                                 .compareTo(ContainersPhase.MIN_UPTIME_TO_COUNT_AS_STABLE)

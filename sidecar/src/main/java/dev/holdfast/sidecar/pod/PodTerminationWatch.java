@@ -191,7 +191,7 @@ public final class PodTerminationWatch {
     /**
      * Whether the API server has shown that the pod is terminating or finished, so that no further sidecar will run.
      */
-    public synchronized boolean isPodTerminating() {
+    public synchronized boolean isPodTerminatingOrFinished() {
         return haveContainersFinished || !(terminationState instanceof TerminationState.NotTerminating);
     }
 

@@ -91,7 +91,7 @@ final class UnstartedHolderWatch implements PodWatch {
         boolean areAllHeld();
 
         /** Whether another pod is waiting for any of the locks, and has a higher priority than {@code FAILING}. */
-        CompletableFuture<Boolean> isHigherPriorityPodWaiting();
+        CompletableFuture<Boolean> isPodBetterThanFailingWaiting();
 
         /**
          * Hands over all locks, and lowers this pod's priority from now on. Completes when the hand-overs have begun.
@@ -119,7 +119,7 @@ final class UnstartedHolderWatch implements PodWatch {
         }
 
         @Override
-        public CompletableFuture<Boolean> isHigherPriorityPodWaiting() {
+        public CompletableFuture<Boolean> isPodBetterThanFailingWaiting() {
             return elections.stream()
                     .map(election -> election.isBetterWaiting(Standing.FAILING))
                     .reduce(CompletableFuture.completedFuture(false), (a, b) -> a.thenCombine(b, Boolean::logicalOr));
@@ -237,7 +237,7 @@ final class UnstartedHolderWatch implements PodWatch {
         if (!isFailingLivenessProbe
                 && restartsAtOnce
                 && now.leastSince(containersFailingSince) >= ContainersPhase.MIN_UPTIME_TO_COUNT_AS_STABLE.toNanos()) {
-            locks.isHigherPriorityPodWaiting().thenAccept(isWaiting -> {
+            locks.isPodBetterThanFailingWaiting().thenAccept(isWaiting -> {
                 if (isWaiting) {
                     environment.after(0, () -> requestRestart(view));
                 }

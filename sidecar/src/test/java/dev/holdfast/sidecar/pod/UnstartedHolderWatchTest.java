@@ -56,7 +56,7 @@ class UnstartedHolderWatchTest {
         }
 
         @Override
-        public CompletableFuture<Boolean> isHigherPriorityPodWaiting() {
+        public CompletableFuture<Boolean> isPodBetterThanFailingWaiting() {
             return CompletableFuture.completedFuture(isBetterWaiting);
         }
 
