@@ -65,10 +65,10 @@ public final class SavedState {
         return new WorkerHistoryStore(resolveStateFile("workers", SharedMemoryFiles::workerHistoryFile));
     }
 
-    private Optional<Path> resolveStateFile(String inVolume, Function<SharedMemoryFiles, Path> inSharedMemory) {
+    private Optional<Path> resolveStateFile(String fileNameInVolume, Function<SharedMemoryFiles, Path> pathInSharedMemory) {
         return volumeDirectory
-                .map(directory -> directory.resolve(inVolume))
-                .or(() -> sharedMemoryFiles.map(inSharedMemory))
+                .map(directory -> directory.resolve(fileNameInVolume))
+                .or(() -> sharedMemoryFiles.map(pathInSharedMemory))
                 .filter(_ -> savedLeases.isPresent());
     }
 
@@ -111,7 +111,7 @@ public final class SavedState {
         engines.forEach(Redlock::dropSaved);
     }
 
-    private static void logResumed(ResumedLeases resumedLeases, int found) {
+    private static void logResumed(ResumedLeases resumedLeases, int savedLeaseCount) {
         long count = resumedLeases.leaderLocks().size() + resumedLeases.keyCount() + resumedLeases.shardCount();
         if (count > 0) {
             log.atInfo()
@@ -120,7 +120,7 @@ public final class SavedState {
                     .addKeyValue("shards", resumedLeases.shardCount())
                     .log("leases resumed");
         }
-        long lapsed = found - count;
+        long lapsed = savedLeaseCount - count;
         if (lapsed > 0) {
             log.atWarn().addKeyValue("leases", lapsed).log("leases ended while no sidecar ran");
         }
