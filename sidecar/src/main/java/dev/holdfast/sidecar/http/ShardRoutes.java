@@ -126,7 +126,7 @@ final class ShardRoutes {
 
     private static void handOverAllShards(Call call, ShardState lock, Optional<Duration> standDown) {
         boolean isWholePod = call.workerHeaders()
-                .map(worker -> lock.workers().coordinator().removeShardWorker(worker.id()))
+                .map(worker -> lock.workers().coordinator().recordWorkerStoppingShardWork(worker.id()))
                 .orElse(true);
         if (isWholePod) {
             lock.shards().handOver(standDown);

@@ -28,7 +28,7 @@ final class AnonymousRequestTracker {
     private int openRequests;
 
     // These fields describe the current series of requests, which began after the last long gap.
-    private int requestsInSeries;
+    private int cappedRequestCountInSeries;
     private long seriesStartNanos;
     private long lastRequestEndNanos;
     private long requestsOpenSinceNanos;
@@ -47,14 +47,14 @@ final class AnonymousRequestTracker {
      * lock until {@link #onRequestEnd}.
      */
     void onRequestStart(long now) {
-        if (requestsInSeries == 0 || hasSeriesEnded(now)) {
-            requestsInSeries = 0;
+        if (cappedRequestCountInSeries == 0 || hasSeriesEnded(now)) {
+            cappedRequestCountInSeries = 0;
             seriesStartNanos = now;
             isDemandSteady = false;
         }
         hasSeenRequest = true;
-        requestsInSeries = Math.min(requestsInSeries + 1, MIN_REQUESTS_FOR_STEADY_DEMAND);
-        isDemandSteady |= requestsInSeries == MIN_REQUESTS_FOR_STEADY_DEMAND
+        cappedRequestCountInSeries = Math.min(cappedRequestCountInSeries + 1, MIN_REQUESTS_FOR_STEADY_DEMAND);
+        isDemandSteady |= cappedRequestCountInSeries == MIN_REQUESTS_FOR_STEADY_DEMAND
                 && now - seriesStartNanos >= MIN_REQUEST_SPAN_FOR_STEADY_DEMAND_NANOS;
         if (openRequests++ == 0) {
             requestsOpenSinceNanos = now;

@@ -107,7 +107,7 @@ final class ShardBackOff {
      * Whether this pod should hand over all shards and accept none, because it is backing off after a crash loop and
      * another pod accepts shards.
      */
-    boolean shouldYieldShards() {
+    boolean shouldYieldShardsAfterCrashLoop() {
         return crashLoopBackoff.isActive() && host.hasOtherPodInShardRoster(true);
     }
 
@@ -161,7 +161,7 @@ final class ShardBackOff {
      * </ul>
      */
     boolean acceptsShards() {
-        if (shouldYieldShards()) {
+        if (shouldYieldShardsAfterCrashLoop()) {
             return false;
         }
         long now = host.now();

@@ -456,7 +456,7 @@ public class WorkerCoordinator {
     }
 
     /** Records that a worker wants no more shards. Returns true if no other worker of this pod is still active. */
-    public boolean removeShardWorker(String id) {
+    public boolean recordWorkerStoppingShardWork(String id) {
         setWantsNewTerm(id, false);
         getOrCreateWorker(id).hasAnnouncedStopOfShardWork = true;
         update();
@@ -546,7 +546,7 @@ public class WorkerCoordinator {
                 next = Math.min(next, each.nextStandbyCheckNanos);
             }
         }
-        if (shardBackOff.shouldYieldShards()) {
+        if (shardBackOff.shouldYieldShardsAfterCrashLoop()) {
             assignmentByTerm.keySet().forEach(term -> term.handOver(false));
         }
         if (shardBackOff.update(anyResponsiveWorkerMatches(_ -> true))) {

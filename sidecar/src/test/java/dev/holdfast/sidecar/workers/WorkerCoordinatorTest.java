@@ -125,8 +125,8 @@ class WorkerCoordinatorTest {
         term.assign("a");
         WorkerCoordinator workerCoordinator = new WorkerCoordinator(LockKind.SHARDS, lock, History.NONE);
 
-        assertThat(workerCoordinator.removeShardWorker("b")).isFalse();
-        assertThat(workerCoordinator.removeShardWorker("a")).isTrue();
+        assertThat(workerCoordinator.recordWorkerStoppingShardWork("b")).isFalse();
+        assertThat(workerCoordinator.recordWorkerStoppingShardWork("a")).isTrue();
     }
 
     /** Returns whether the worker has got a term. */
@@ -276,7 +276,7 @@ class WorkerCoordinatorTest {
             if (drains) {
                 workerCoordinator.poll(new WorkerCoordinator.PollRequest("a", Set.of(), false, false));
             }
-            workerCoordinator.removeShardWorker("a");
+            workerCoordinator.recordWorkerStoppingShardWork("a");
         }
 
         assertThat(workerCoordinator.acceptsShards()).isEqualTo(takes);

@@ -123,7 +123,7 @@ final class ModelWorker {
             }
         }
         if (isEnding && work.isEmpty()) {
-            if (pod.kind == WorkerCoordinator.LockKind.SHARDS && sidecar.removeShardWorker(id)) {
+            if (pod.kind == WorkerCoordinator.LockKind.SHARDS && sidecar.recordWorkerStoppingShardWork(id)) {
                 lock.roster.resign(0);
             }
             pod.end(this);
