@@ -67,7 +67,9 @@ record JsonMap(Map<?, ?> fields) {
      */
     List<Map<String, String>> labelSets(String name) {
         List<?> values = optionalValue(name, List.class, "a list").orElse(List.of());
-        return values.stream().map(labelSetJson -> labelSets(name, labelSetJson)).toList();
+        return values.stream()
+                .map(labelSetJson -> labelSets(name, labelSetJson))
+                .toList();
     }
 
     private static Map<String, String> labelSets(String name, Object labelSetJson) {

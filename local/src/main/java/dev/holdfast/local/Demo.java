@@ -243,7 +243,8 @@ final class Demo {
         return next;
     }
 
-    private void checkAndPrintTakeoverTime(Sample holder, Duration takeoverTime, Duration limit) throws LauncherException {
+    private void checkAndPrintTakeoverTime(Sample holder, Duration takeoverTime, Duration limit)
+            throws LauncherException {
         var took = ConsoleOutput.formatMillis(takeoverTime);
         require(
                 takeoverTime.compareTo(limit) <= 0,

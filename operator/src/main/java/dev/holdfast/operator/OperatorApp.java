@@ -109,7 +109,10 @@ final class OperatorApp implements AutoCloseable {
         return config.webhookCertificateDirectory().isEmpty()
                 ? new SelfManagedCertificate(client, location, Clock.systemUTC(), certificateListener)
                 : new MountedCertificate(
-                        Path.of(config.webhookCertificateDirectory()), location.dnsName(), Clock.systemUTC(), certificateListener);
+                        Path.of(config.webhookCertificateDirectory()),
+                        location.dnsName(),
+                        Clock.systemUTC(),
+                        certificateListener);
     }
 
     private ReconcileLoops createLoops(KubernetesClient shortTimeoutClient) {

@@ -209,8 +209,9 @@ final class ReconcileLoops implements AutoCloseable {
                 .log("the operator has no right to read the locks of this namespace and skips it until it has;"
                         + " if the namespace was deleted, create it and upgrade the chart's release, or remove it"
                         + " from watchNamespaces"));
-        Set<String> served =
-                watchedNamespaces.stream().filter(it -> !forbiddenNamespaces.contains(it)).collect(Collectors.toSet());
+        Set<String> served = watchedNamespaces.stream()
+                .filter(it -> !forbiddenNamespaces.contains(it))
+                .collect(Collectors.toSet());
         if (served.isEmpty() && !watchedNamespaces.isEmpty()) {
             throw new IllegalStateException(
                     "the operator has no right to read the locks of any namespace in watchNamespaces");

@@ -149,8 +149,8 @@ final class RefusedWorkloads {
                     .build());
             page.getItems().stream()
                     .flatMap(event -> parse(event).stream())
-                    .forEach(it ->
-                            latestByWorkloadUid.merge(it.uid, it, (a, b) -> a.lastTimestamp.compareTo(b.lastTimestamp) > 0 ? a : b));
+                    .forEach(it -> latestByWorkloadUid.merge(
+                            it.uid, it, (a, b) -> a.lastTimestamp.compareTo(b.lastTimestamp) > 0 ? a : b));
             next = page.getMetadata().getContinue();
         } while (next != null && !next.isEmpty() && latestByWorkloadUid.size() < MAX_WORKLOADS);
     }

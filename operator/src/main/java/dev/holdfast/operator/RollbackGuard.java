@@ -48,7 +48,8 @@ final class RollbackGuard implements Runnable {
                         .filter(set -> !NodeSetNames.sharingClusterNames(set).isEmpty()))
                 .ifPresent(set -> wanted.put("holdfast.dev/shared-set", set));
         alphabeticallyFirstQualifiedName(pausedLocks()).ifPresent(lock -> wanted.put("holdfast.dev/paused-lock", lock));
-        alphabeticallyFirstQualifiedName(pausedLocks().filter(lock -> lock.getSpec().mode() == DistributedLockSpec.Mode.Shards))
+        alphabeticallyFirstQualifiedName(
+                        pausedLocks().filter(lock -> lock.getSpec().mode() == DistributedLockSpec.Mode.Shards))
                 .ifPresent(lock -> wanted.put("holdfast.dev/paused-shards", lock));
         if (!wanted.equals(lastWrittenAnnotations)) {
             writeAnnotations(wanted);

@@ -311,7 +311,8 @@ final class Attempt {
      * Returns why the lock is unavailable: another process holds it, or it is still blocked after
      * {@link Lease#releaseAndKeep}. Empty if the observations since {@code ignoreObservationsBefore} show neither.
      */
-    static Optional<Acquisition> determineRefusal(Engine engine, RecordWatch watch, Tick ignoreObservationsBefore, Duration retryAfter) {
+    static Optional<Acquisition> determineRefusal(
+            Engine engine, RecordWatch watch, Tick ignoreObservationsBefore, Duration retryAfter) {
         Optional<Acquisition> held =
                 watch.holder(ignoreObservationsBefore).map(holder -> new Acquisition.HeldByAnother(holder, retryAfter));
         long kept = watch.remainingKeepForMillis(ignoreObservationsBefore, engine.environment.wallMicros() / 1000);

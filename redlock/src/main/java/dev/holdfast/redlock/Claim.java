@@ -170,7 +170,8 @@ final class Claim {
      * Cancels the acknowledgements of external Redis servers that have been replaced, according to the member list that
      * came with this voter's reply. Returns whether there were any.
      */
-    private boolean cancelVotesOfReplacedServers(Voter voter, @Nullable Acknowledgement[] acknowledgementsByNode, Tick now) {
+    private boolean cancelVotesOfReplacedServers(
+            Voter voter, @Nullable Acknowledgement[] acknowledgementsByNode, Tick now) {
         boolean cancels = false;
         for (int node = 0; node < acknowledgementsByNode.length; node++) {
             if (doesWitnessReportServerReplaced(voter, voterIfUnexpired(acknowledgementsByNode[node], now))) {
@@ -253,7 +254,8 @@ final class Claim {
     private long remainingValidityNanos(@Nullable Acknowledgement acknowledgement, Tick now) {
         return acknowledgement == null
                 ? Long.MIN_VALUE
-                : acknowledgement.validityNanos() - engine.rules.elapsedNanosOnHoldersFastestClock(acknowledgement.sentAt(), now);
+                : acknowledgement.validityNanos()
+                        - engine.rules.elapsedNanosOnHoldersFastestClock(acknowledgement.sentAt(), now);
     }
 
     /**

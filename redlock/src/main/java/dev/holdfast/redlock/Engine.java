@@ -234,7 +234,8 @@ final class Engine {
         scheduleRequestFlush();
     }
 
-    private void sendToExternalNode(ExternalServerTracker serverTracker, int node, Request request, Consumer<Reply> onReply) {
+    private void sendToExternalNode(
+            ExternalServerTracker serverTracker, int node, Request request, Consumer<Reply> onReply) {
         if (serverTracker.deferUntilFirstProbe(node, () -> send(node, request, onReply))) {
             onNodeStatusMayHaveChanged.accept(node); // Triggers the first probe if the engine has not been started.
             return;
@@ -255,14 +256,18 @@ final class Engine {
             replyObserver.onReply(node, request, reply, responseNanos);
             run(() -> {
                 congestionMonitor.onReply(node, reply, responseNanos, received);
-                boolean counts = voter.map(serverTracker::recordVoterAndCheckIfExpected).orElse(true) || !isVote;
+                boolean counts =
+                        voter.map(serverTracker::recordVoterAndCheckIfExpected).orElse(true) || !isVote;
                 // A reply from an unexpected server must not count. Report it as Unreachable instead of NoVote, because
                 // that server has executed the request, and the caller must still send it a release.
                 deliverReply(node, counts ? reply : new Reply.Unreachable("another server answered"), onReply);
                 if (voter.isPresent()
                         && !voter.get()
                                 .members()
-                                .equals(serverTracker.probeResults().probeResultAt(node).members())) {
+                                .equals(serverTracker
+                                        .probeResults()
+                                        .probeResultAt(node)
+                                        .members())) {
                     onNodeStatusMayHaveChanged.accept(node);
                 }
             });

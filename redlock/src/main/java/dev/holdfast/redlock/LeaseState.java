@@ -320,7 +320,9 @@ final class LeaseState {
      * state.
      */
     private boolean writeToFile(
-            GrantedValidity validityToSave, @Nullable Acknowledgement[] acknowledgementsToSave, Optional<Tick> keptUntil) {
+            GrantedValidity validityToSave,
+            @Nullable Acknowledgement[] acknowledgementsToSave,
+            Optional<Tick> keptUntil) {
         LeaseFile.FileEntry own = fileEntry;
         if (own == null || (!isResumable && keptUntil.isEmpty())) {
             return !isLeftToNextProcess();

@@ -115,7 +115,8 @@ final class RecordWatch {
 
     /** Whether any node showed a renewal of the record since {@code ignoreObservationsBefore}. */
     boolean sawRenewal(Tick ignoreObservationsBefore) {
-        return earliestPossibleLastRenewalTime != null && earliestPossibleLastRenewalTime.leastSince(ignoreObservationsBefore) >= 0;
+        return earliestPossibleLastRenewalTime != null
+                && earliestPossibleLastRenewalTime.leastSince(ignoreObservationsBefore) >= 0;
     }
 
     /** The id of the attempt that holds the lock on a quorum of nodes, by the observations since {@code ignoreObservationsBefore}. */
@@ -139,7 +140,9 @@ final class RecordWatch {
         return holderAttemptId(ignoreObservationsBefore).map(attempt -> {
             long token = 0;
             for (int node = 0; node < observationsByNode.length && token == 0; node++) {
-                token = tokensByNode[node] > 0 && countNodesShowingAttempt(attempt, ignoreObservationsBefore, tokensByNode[node]) >= quorum
+                token = tokensByNode[node] > 0
+                                && countNodesShowingAttempt(attempt, ignoreObservationsBefore, tokensByNode[node])
+                                        >= quorum
                         ? tokensByNode[node]
                         : 0;
             }

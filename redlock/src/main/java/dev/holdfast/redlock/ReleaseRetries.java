@@ -62,7 +62,11 @@ final class ReleaseRetries {
      * @param hasUnansweredRequest whether another request of the attempt was sent and got no response
      */
     void onFirstReply(
-            String attemptId, LeaseTiming timing, Supplier<Request> release, Reply firstReply, boolean hasUnansweredRequest) {
+            String attemptId,
+            LeaseTiming timing,
+            Supplier<Request> release,
+            Reply firstReply,
+            boolean hasUnansweredRequest) {
         if (hasFailed(firstReply) || hasUnansweredRequest) {
             Retry retry = new Retry(
                     attemptId,

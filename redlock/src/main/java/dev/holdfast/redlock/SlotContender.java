@@ -59,7 +59,8 @@ final class SlotContender {
     /**
      * The delay before the first retry of a refusal that may be spurious, without jitter. It doubles with each retry.
      */
-    private static final long INITIAL_SPURIOUS_REFUSAL_RETRY_DELAY_NANOS = Duration.ofMillis(50).toNanos();
+    private static final long INITIAL_SPURIOUS_REFUSAL_RETRY_DELAY_NANOS =
+            Duration.ofMillis(50).toNanos();
 
     private final ContenderContext contenderContext;
     private final Engine engine;
@@ -509,7 +510,8 @@ final class SlotContender {
             cancelNextAction();
             double jitter = 1 + engine.environment.random().nextDouble();
             nextActionTimer = engine.schedule(
-                    (long) (jitter * (INITIAL_SPURIOUS_REFUSAL_RETRY_DELAY_NANOS << spuriousRefusalRetryCount++)), this::submitAttempt);
+                    (long) (jitter * (INITIAL_SPURIOUS_REFUSAL_RETRY_DELAY_NANOS << spuriousRefusalRetryCount++)),
+                    this::submitAttempt);
         } else {
             finish(refusal);
         }

@@ -43,7 +43,9 @@ final class OrphanedKeys {
      * another container may rely on them.
      */
     long countPossiblyOrphanedKeys(String lock) {
-        return autoRenewKeysUnusedSinceRestart().filter(key -> key.lock().equals(lock)).count();
+        return autoRenewKeysUnusedSinceRestart()
+                .filter(key -> key.lock().equals(lock))
+                .count();
     }
 
     private Stream<KeyLease> autoRenewKeysUnusedSinceRestart() {

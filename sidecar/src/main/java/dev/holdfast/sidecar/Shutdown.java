@@ -114,7 +114,9 @@ record Shutdown(
     /** Waits for the API server's result until {@link #API_SERVER_TIMEOUT} after the signal; false on timeout. */
     private boolean awaitApiServerResult(CompletableFuture<Boolean> apiServerResult, Tick sigtermAt) {
         long left = API_SERVER_TIMEOUT.toNanos() - environment.now().leastSince(sigtermAt);
-        return apiServerResult.completeOnTimeout(false, left, TimeUnit.NANOSECONDS).join();
+        return apiServerResult
+                .completeOnTimeout(false, left, TimeUnit.NANOSECONDS)
+                .join();
     }
 
     /**

@@ -165,7 +165,8 @@ public final class Lease implements AutoCloseable {
     boolean wouldDeadlockCurrentThread(String fenceName) {
         return workThread == Thread.currentThread()
                 && !initialGrant.allowsSeveralHolders()
-                && (name.equals(fenceName) || singleKeyLeases.stream().anyMatch(member -> member.name.equals(fenceName)));
+                && (name.equals(fenceName)
+                        || singleKeyLeases.stream().anyMatch(member -> member.name.equals(fenceName)));
     }
 
     boolean isKeyHeldByCurrentThread() {
@@ -438,7 +439,8 @@ public final class Lease implements AutoCloseable {
                             && clientOpenLeases.stream()
                                     .noneMatch(other -> other.workThread == thread
                                             && other.workThreadInterruptSource == InterruptSource.CLIENT);
-                    workThreadInterruptSource = isFromApplication ? InterruptSource.APPLICATION : InterruptSource.CLIENT;
+                    workThreadInterruptSource =
+                            isFromApplication ? InterruptSource.APPLICATION : InterruptSource.CLIENT;
                 }
                 thread.interrupt();
             }
@@ -589,7 +591,8 @@ public final class Lease implements AutoCloseable {
         }
         // A healthy sidecar responds once per renewal interval. The threshold is longer, half of the validity, because
         // a renewal may still be in flight.
-        boolean isSidecarResponsive = System.nanoTime() - lastSidecarResponseAtNanos < longestGrantedValidity.toNanos() / 2;
+        boolean isSidecarResponsive =
+                System.nanoTime() - lastSidecarResponseAtNanos < longestGrantedValidity.toNanos() / 2;
         return isSidecarResponsive
                 ? "the sidecar was slow, too few Redis nodes answered in time, or the lock's maxHold is over"
                 : "the sidecar did not answer in time";

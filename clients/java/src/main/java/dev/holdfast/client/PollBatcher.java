@@ -129,9 +129,10 @@ final class PollBatcher {
         return enqueue(lock, worker, token);
     }
 
-    private synchronized CompletableFuture<Optional<Value>> enqueue(String lock, WorkerState worker, String extraJsonFields) {
-        String json =
-                "{\"lock\":" + HttpSidecar.toJsonString(lock) + ",\"worker\":\"" + worker.id() + '"' + extraJsonFields + '}';
+    private synchronized CompletableFuture<Optional<Value>> enqueue(
+            String lock, WorkerState worker, String extraJsonFields) {
+        String json = "{\"lock\":" + HttpSidecar.toJsonString(lock) + ",\"worker\":\"" + worker.id() + '"'
+                + extraJsonFields + '}';
         PendingPoll poll = new PendingPoll(worker, json, new CompletableFuture<>());
         pendingPolls.add(poll);
         if (!isBatchScheduledOrInFlight) {

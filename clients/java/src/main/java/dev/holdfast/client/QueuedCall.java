@@ -183,7 +183,8 @@ final class QueuedCall {
     }
 
     private void acquirePermitOrThrow(KeyQueue queue) throws InterruptedException {
-        if (!queue.acquirePermit(Math.max(remainingNanos(retryTimeout), MIN_PERMIT_WAIT_FOR_PROBE_OR_FINAL_ATTEMPT.toNanos()))) {
+        if (!queue.acquirePermit(
+                Math.max(remainingNanos(retryTimeout), MIN_PERMIT_WAIT_FOR_PROBE_OR_FINAL_ATTEMPT.toNanos()))) {
             throw PodKeyLimiter.overloadError();
         }
     }

@@ -76,8 +76,8 @@ abstract sealed class FenceSession permits PostgresSession, MySqlSession, H2Sess
     }
 
     static SQLException unsupportedDatabaseError(String databaseAndReason) {
-        return new SQLFeatureNotSupportedException("FencedDataSource cannot keep a stalled holder out of " + databaseAndReason
-                + "; run the UPDATE of examples/fencing/portable.sql in each transaction instead");
+        return new SQLFeatureNotSupportedException("FencedDataSource cannot keep a stalled holder out of "
+                + databaseAndReason + "; run the UPDATE of examples/fencing/portable.sql in each transaction instead");
     }
 
     // Operations that store a new holder's token.
@@ -134,7 +134,8 @@ abstract sealed class FenceSession permits PostgresSession, MySqlSession, H2Sess
      * @param previousHolderFence the previous holder's fence
      * @param timeoutCount the number of lock timeouts so far
      */
-    void handleRowLockedByPreviousHolder(Fence previousHolderFence, int timeoutCount, SQLException timeout) throws SQLException {
+    void handleRowLockedByPreviousHolder(Fence previousHolderFence, int timeoutCount, SQLException timeout)
+            throws SQLException {
         if (timeoutCount >= MAX_ROW_LOCK_TIMEOUTS_WHEN_STORING_TOKEN) {
             throw new SQLTransientException(
                     "the last holder of " + previousHolderFence.lockName()

@@ -203,7 +203,9 @@ final class TransactionGuard {
         }
         resetTransactionState(); // Auto-commit is on, so an externally managed transaction has ended without notice.
         List<Fence> threadFences = currentFences.get();
-        return threadFences.isEmpty() ? call.run() : executeInTemporaryReadOnlyTransaction(threadFences, statement, isSetupOnly, call);
+        return threadFences.isEmpty()
+                ? call.run()
+                : executeInTemporaryReadOnlyTransaction(threadFences, statement, isSetupOnly, call);
     }
 
     void beforeAddBatch(String sql) throws SQLException {
@@ -270,8 +272,8 @@ final class TransactionGuard {
      * auto-commit offers no commit at which to check the token.
      */
     @SuppressWarnings("try") // The resource only ends the transaction.
-    private @Nullable Object executeInTemporaryReadOnlyTransaction(List<Fence> fences, Statement statement, boolean isSetupOnly, SqlCall call)
-            throws Throwable {
+    private @Nullable Object executeInTemporaryReadOnlyTransaction(
+            List<Fence> fences, Statement statement, boolean isSetupOnly, SqlCall call) throws Throwable {
         if (statement.getResultSetConcurrency() == ResultSet.CONCUR_UPDATABLE) {
             throw writeOutsideTransactionError(null);
         }

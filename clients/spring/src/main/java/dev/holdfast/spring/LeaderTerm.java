@@ -122,7 +122,9 @@ final class LeaderTerm {
                 || System.nanoTime() - lastRunStartNanos < MIN_LEADERSHIP_AFTER_RUN_START.toNanos()) {
             boolean isLeaseStillValid = lease.isHeld() || lease.isHandingOver();
             if (!isLeaseStillValid || exceedsHandOverTimeout(startNanos)) {
-                runsByThread.keySet().stream().filter(threadsInterruptedAtTermEnd::add).forEach(Thread::interrupt);
+                runsByThread.keySet().stream()
+                        .filter(threadsInterruptedAtTermEnd::add)
+                        .forEach(Thread::interrupt);
             }
             try {
                 wait(ACTIVE_RUNS_CHECK_INTERVAL_MILLIS);

@@ -94,8 +94,10 @@ final class LockConfigurationCheck implements SmartInitializingSingleton {
                 guardedMethodRegistry.mutexLockNames(),
                 StarterProperties.MUTEX_LOCK_NAME_PROPERTY,
                 OptionalLibrary.SPRING_INTEGRATION);
-        locks = withLockFromPropertyIfActive(locks, StarterProperties.SHEDLOCK_LOCK_NAME_PROPERTY, OptionalLibrary.SHEDLOCK);
-        return withLockFromPropertyIfActive(locks, StarterProperties.SHEDLOCK_MIGRATION_PROPERTY, OptionalLibrary.SHEDLOCK);
+        locks = withLockFromPropertyIfActive(
+                locks, StarterProperties.SHEDLOCK_LOCK_NAME_PROPERTY, OptionalLibrary.SHEDLOCK);
+        return withLockFromPropertyIfActive(
+                locks, StarterProperties.SHEDLOCK_MIGRATION_PROPERTY, OptionalLibrary.SHEDLOCK);
     }
 
     /**

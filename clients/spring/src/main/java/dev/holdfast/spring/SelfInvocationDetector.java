@@ -48,7 +48,8 @@ final class SelfInvocationDetector extends ClassVisitor {
      * @param isExempt selects the supertypes whose self-invocations do go through the proxy
      * @throws IllegalStateException for the first self-invocation found
      */
-    static void rejectSelfInvocations(Class<?> beanClass, List<GuardedMethod> guardedMethods, Predicate<Class<?>> isExempt) {
+    static void rejectSelfInvocations(
+            Class<?> beanClass, List<GuardedMethod> guardedMethods, Predicate<Class<?>> isExempt) {
         if (guardedMethods.isEmpty()) {
             return;
         }

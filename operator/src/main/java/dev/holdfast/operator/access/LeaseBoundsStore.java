@@ -55,7 +55,8 @@ final class LeaseBoundsStore {
      * because the Redis users take precedence.
      */
     static Secret carryOverBounds(Optional<Secret> previousSecret, Secret desiredSecret) {
-        previousSecret.map(secret -> secret.getData().get(DATA_KEY))
+        previousSecret
+                .map(secret -> secret.getData().get(DATA_KEY))
                 .ifPresent(bounds -> desiredSecret.getData().put(DATA_KEY, bounds));
         if (!AclCapacity.isWithinSizeLimit(desiredSecret)) {
             desiredSecret.getData().remove(DATA_KEY);

@@ -49,26 +49,30 @@ record NamespaceVotes(List<Optional<Set<String>>> votingSetUidsByNodeIndex) {
      * @param nodeStates the states of the nodes on the cluster's own set
      * @param requiredSetUidsByNodeName returns the logical sets that a node must vote on, by the node's name
      */
-    List<Node> markQuarantinedUnlessVotingOnSets(List<Node> nodeStates, Function<String, Set<String>> requiredSetUidsByNodeName) {
+    List<Node> markQuarantinedUnlessVotingOnSets(
+            List<Node> nodeStates, Function<String, Set<String>> requiredSetUidsByNodeName) {
         return votingSetUidsByNodeIndex.isEmpty()
                 ? nodeStates
                 : IntStream.range(0, nodeStates.size())
                         .mapToObj(slot -> markNodeQuarantinedUnlessVoting(
                                 nodeStates.get(slot),
                                 votingSetUidsByNodeIndex.get(slot),
-                                requiredSetUidsByNodeName.apply(nodeStates.get(slot).name())))
+                                requiredSetUidsByNodeName.apply(
+                                        nodeStates.get(slot).name())))
                         .toList();
     }
 
-    private static Node markNodeQuarantinedUnlessVoting(Node node, Optional<Set<String>> votingSetUids, Set<String> awaited) {
+    private static Node markNodeQuarantinedUnlessVoting(
+            Node node, Optional<Set<String>> votingSetUids, Set<String> awaited) {
         if (node.state() != State.Voting) {
             return node;
         }
         if (votingSetUids.isEmpty()) {
             return new Node(node.name(), node.address(), State.Unreachable, "it stopped answering");
         }
-        long missing =
-                awaited.stream().filter(uid -> !votingSetUids.get().contains(uid)).count();
+        long missing = awaited.stream()
+                .filter(uid -> !votingSetUids.get().contains(uid))
+                .count();
         return missing == 0
                 ? node
                 : new Node(

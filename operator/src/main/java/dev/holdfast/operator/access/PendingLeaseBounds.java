@@ -56,7 +56,10 @@ final class PendingLeaseBounds {
      * @param namespacesBySetUid the names of the namespaces, by the uids of their logical sets
      */
     LeaseBounds computeNextBounds(
-            LeaseBounds before, Map<String, String> namespacesBySetUid, List<Secret> cachedSecrets, Duration maxLeaseDuration) {
+            LeaseBounds before,
+            Map<String, String> namespacesBySetUid,
+            List<Secret> cachedSecrets,
+            Duration maxLeaseDuration) {
         Map<String, List<Secret>> secrets = cachedSecrets.stream()
                 .collect(Collectors.groupingBy(secret -> secret.getMetadata().getNamespace()));
         Map<String, List<Pod>> activePods = pods.listCached()
@@ -91,7 +94,8 @@ final class PendingLeaseBounds {
 
     private boolean haveLeasesOfOlderPodsExpired(
             String uid, Instant podCreationCutoff, List<Pod> activePods, Duration maxLeaseDuration) {
-        if (wallClock.instant().isBefore(podCreationCutoff) || hasPodCreatedBefore(activePods.stream(), podCreationCutoff)) {
+        if (wallClock.instant().isBefore(podCreationCutoff)
+                || hasPodCreatedBefore(activePods.stream(), podCreationCutoff)) {
             leaseExpiryWaitsForOlderPods.reset(uid);
             return false;
         }

@@ -138,7 +138,8 @@ public final class Quarantines {
         try {
             lastKnownLeaseBounds = leaseBoundsStore.update(
                     set,
-                    before -> pendingLeaseBounds.computeNextBounds(before, namespacesBySetUid, cachedSecrets, maxLeaseDuration(set)));
+                    before -> pendingLeaseBounds.computeNextBounds(
+                            before, namespacesBySetUid, cachedSecrets, maxLeaseDuration(set)));
         } catch (KubernetesClientException e) {
             lastKnownLeaseBounds = LeaseBounds.NONE;
             log.atWarn()

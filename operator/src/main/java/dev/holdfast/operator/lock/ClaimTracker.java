@@ -153,7 +153,8 @@ final class ClaimTracker {
                     || (before.containsKey(pod) && !before.get(pod).equals(reportsByPod.get(pod))));
         }
         int claimed = claims.stream().mapToInt(claim -> claim.slot + 1).max().orElse(0);
-        latestReports = new ReportSnapshot(leaseDuration, Math.max(slotCount, claimed), claims, Map.copyOf(reportsByPod));
+        latestReports =
+                new ReportSnapshot(leaseDuration, Math.max(slotCount, claimed), claims, Map.copyOf(reportsByPod));
         return pods.withRedisCheckResults(
                 heldLease -> confirmedStaleClaims.contains(ReportedClaim.of(heldLease)),
                 unreportedHolders,
@@ -229,11 +230,13 @@ final class ClaimTracker {
      * @return whether the confirmed stale claims, the unreported holders, or those of them that still renew have
      *     changed, so that the lock must be reconciled again
      */
-    synchronized boolean completeRedisRead(ReportSnapshot reportsBeforeRead, LockEntriesSnapshot.LockSlots slotsOnRedis, long now) {
+    synchronized boolean completeRedisRead(
+            ReportSnapshot reportsBeforeRead, LockEntriesSnapshot.LockSlots slotsOnRedis, long now) {
         long began = lastReadStartNanos.orElseThrow();
         boolean hasChanged = false;
         for (ReportedClaim claim : reportsBeforeRead.claims) {
-            if (!latestReports.claims.contains(claim) || !slotsOnRedis.hasTermEnded(claim.slot, claim.pod, claim.token)) {
+            if (!latestReports.claims.contains(claim)
+                    || !slotsOnRedis.hasTermEnded(claim.slot, claim.pod, claim.token)) {
                 recheckAtNanosBySuspectedStaleClaim.remove(claim);
             } else if (recheckAtNanosBySuspectedStaleClaim.computeIfAbsent(
                             claim, _ -> now + maxNanos(MIN_STALE_CLAIM_GRACE_PERIOD, reportsBeforeRead.leaseDuration))
@@ -268,7 +271,8 @@ final class ClaimTracker {
      * Finds the pods with a lease on Redis that they reported neither before the read nor since. Returns, by pod name,
      * the sum of those leases' sequence numbers, which changes with each renewal.
      */
-    private Map<String, Long> findUnreportedLeases(ReportSnapshot reportsBeforeRead, LockEntriesSnapshot.LockSlots slotsOnRedis) {
+    private Map<String, Long> findUnreportedLeases(
+            ReportSnapshot reportsBeforeRead, LockEntriesSnapshot.LockSlots slotsOnRedis) {
         Map<String, String> podsByHolder = new HashMap<>();
         reportsBeforeRead.reportsByPod.keySet().forEach(pod -> podsByHolder.put(nodeSet.holderName(pod), pod));
         Map<String, Long> unreported = new HashMap<>();

@@ -93,7 +93,9 @@ final class ClaimVerifier extends SimpleInboundEventSource<DistributedLock> {
             DistributedLock lock, Optional<NodeSetInUse> nodeSetInUse, LockHolders pods, int slotCount) {
         ResourceID id = ResourceID.fromResource(lock);
         LockHolders rest = applyRedisCheckResultsFromStatus(lock, pods);
-        if (nodeSetInUse.isEmpty() || pods.livePods().isEmpty() || lock.getSpec().mode() == Mode.Mutex) {
+        if (nodeSetInUse.isEmpty()
+                || pods.livePods().isEmpty()
+                || lock.getSpec().mode() == Mode.Mutex) {
             trackersByLock.remove(id);
             return rest.withRedisCheckResults(_ -> false, Set.of(), Set.of());
         }

@@ -53,7 +53,8 @@ final class LockHistory {
      * Leases are compared by token, because a sidecar that resumes a lease reports a new time but the same token. The
      * first two arguments are the history and the holders of the previous status.
      */
-    static List<Holder> newlyAcquiredHolders(List<Turn> previousTerms, List<Holder> previousHolders, List<Holder> holders) {
+    static List<Holder> newlyAcquiredHolders(
+            List<Turn> previousTerms, List<Holder> previousHolders, List<Holder> holders) {
         return holders.stream()
                 .filter(current -> previousHolders.stream().noneMatch(old -> isTermOf(current, runningTerm(old, ""))))
                 .filter(current -> !isLeaseInHistory(current, previousTerms))

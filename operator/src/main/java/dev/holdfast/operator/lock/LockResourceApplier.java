@@ -161,7 +161,8 @@ final class LockResourceApplier {
                 () -> endpointSlices.apply(lock, desiredEndpointSlices(lock, targets, context), context));
         pods.allPods()
                 .forEach(pod -> errors.runOrThrowIfTransient(
-                        "Pod", () -> patches.updateHolderLabelAndDeletionCost(pods.lockName(), pod, targets.contains(pod))));
+                        "Pod",
+                        () -> patches.updateHolderLabelAndDeletionCost(pods.lockName(), pod, targets.contains(pod))));
     }
 
     /**

@@ -215,7 +215,8 @@ final class LockStatusWriter {
     }
 
     private static List<Holder> withRemoteHolder(List<Holder> localHolders, Optional<Holder> holder) {
-        return Stream.concat(localHolders.stream(), holder.flatMap(CrossClusterStatus::withClusterQualifiedName).stream())
+        return Stream.concat(
+                        localHolders.stream(), holder.flatMap(CrossClusterStatus::withClusterQualifiedName).stream())
                 .toList();
     }
 

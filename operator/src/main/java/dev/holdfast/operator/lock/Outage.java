@@ -174,8 +174,8 @@ record Outage(DegradedCondition condition, Duration gracePeriod) {
                 .map(pod -> "no pod holds the lock, so none gets traffic; pod "
                         + pod.getMetadata().getName() + ' '
                         + whyCannotAcquire(pods.lockName(), pod).orElseThrow())
-                .map(message ->
-                        new Outage(new DegradedCondition(REASON_NO_HEALTHY_POD, message), OUTAGE_GRACE_PERIOD_FOR_STARTUP));
+                .map(message -> new Outage(
+                        new DegradedCondition(REASON_NO_HEALTHY_POD, message), OUTAGE_GRACE_PERIOD_FOR_STARTUP));
     }
 
     /**

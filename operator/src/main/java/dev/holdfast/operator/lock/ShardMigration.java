@@ -153,9 +153,10 @@ final class ShardMigration {
         Duration longest = Collections.max(List.of(
                 lease,
                 file.flatMap(LockFile::leaseIn).orElse(lease),
-                recordedMaxHeldLeaseDuration.orElseGet(() -> isSharded && mayHeldLeaseDurationsDifferFromSpec(lock, file, pods)
-                        ? maxLeaseDuration(file, nodes)
-                        : lease)));
+                recordedMaxHeldLeaseDuration.orElseGet(
+                        () -> isSharded && mayHeldLeaseDurationsDifferFromSpec(lock, file, pods)
+                                ? maxLeaseDuration(file, nodes)
+                                : lease)));
         if (used == wanted) {
             leaseExpiryWaits.remove(lock.getMetadata().getUid());
             return new LockLayout(
@@ -285,7 +286,8 @@ final class ShardMigration {
         if (!oldPods.isEmpty()) {
             leaseExpiryWaits.reset(lock.getMetadata().getUid());
         }
-        return oldPods.isEmpty() && leaseExpiryWaits.hasElapsed(lock.getMetadata().getUid(), leaseDuration);
+        return oldPods.isEmpty()
+                && leaseExpiryWaits.hasElapsed(lock.getMetadata().getUid(), leaseDuration);
     }
 
     /**
@@ -306,10 +308,13 @@ final class ShardMigration {
                                 + formatPodNames(strays) + "; delete them"));
     }
 
-    private static String shardCountChangeMessage(int currentShardCount, int desiredShardCount, List<Pod> remainingPods, Duration lease) {
+    private static String shardCountChangeMessage(
+            int currentShardCount, int desiredShardCount, List<Pod> remainingPods, Duration lease) {
         return remainingPods.isEmpty()
-                ? "the lock gets " + desiredShardCount + " shards" + leaseExpirySuffix(lease) + "; scale up when it is Ready"
-                : "the lock keeps " + currentShardCount + " shards until the sidecars of these pods are ready for " + desiredShardCount + ": "
+                ? "the lock gets " + desiredShardCount + " shards" + leaseExpirySuffix(lease)
+                        + "; scale up when it is Ready"
+                : "the lock keeps " + currentShardCount + " shards until the sidecars of these pods are ready for "
+                        + desiredShardCount + ": "
                         + formatPodNames(remainingPods)
                         + "; if that lasts, they are cut off or of an older version, so upgrade or restart them";
     }

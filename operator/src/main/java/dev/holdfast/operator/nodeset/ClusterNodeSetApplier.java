@@ -142,7 +142,8 @@ final class ClusterNodeSetApplier {
      */
     private @Nullable ApplyResult applyTo(@Nullable GenericKubernetesResource existing) {
         if (existing != null
-                && SecretStore.annotationOrEmpty(existing, APPLIED_HASH_ANNOTATION).equals(specHash)) {
+                && SecretStore.annotationOrEmpty(existing, APPLIED_HASH_ANNOTATION)
+                        .equals(specHash)) {
             return new ApplyResult(existing.getMetadata().getUid(), ConfiguredCondition.ACCEPTED);
         }
         String refusal;

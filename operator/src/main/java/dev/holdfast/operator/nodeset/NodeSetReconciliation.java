@@ -177,8 +177,8 @@ final class NodeSetReconciliation {
         if (NodeSetNames.sharingClusterNames(set).isEmpty()) {
             watchQuarantinesAndEstimateQuorumTime(nodes, credentials);
         }
-        status.rollingUpdatePlan =
-                local.map(it -> dependencies.localNodes.syncReadinessAndRestartIfOutdated(it, credentials, nodes, errors));
+        status.rollingUpdatePlan = local.map(
+                it -> dependencies.localNodes.syncReadinessAndRestartIfOutdated(it, credentials, nodes, errors));
         status.localNodeCondition = local.map(it -> LocalNodeCondition.of(it, nodes));
         status.credentialsSecretError = credentialsSecret.validationError();
         return status;
@@ -187,10 +187,15 @@ final class NodeSetReconciliation {
     /** Determines where the Redis pods run. Each StatefulSet's scheduling rule depends on that. */
     private PlacementAnalysis analyzePlacement() {
         List<StatefulSet> present = NodeDependentResources.statefulSetsOf(set, context);
-        boolean areAllPodsReady = present.stream().filter(NodeReplacement::isReady).count()
-                == set.getSpec().nodes();
+        boolean areAllPodsReady =
+                present.stream().filter(NodeReplacement::isReady).count()
+                        == set.getSpec().nodes();
         return dependencies.spreader.analyzePlacement(
-                set, present, context.getSecondaryResources(Pod.class), NodeBootstrap.isBootstrapped(set), areAllPodsReady);
+                set,
+                present,
+                context.getSecondaryResources(Pod.class),
+                NodeBootstrap.isBootstrapped(set),
+                areAllPodsReady);
     }
 
     private void applyObjects(NodeFiles files, PlacementAnalysis placement) {

@@ -602,7 +602,11 @@ final class TrimRules {
     }
 
     private static KindRule serverSideApplyRule(
-            BiPredicate<JsonNode, JsonNode> ownerFilter, Fields content, Shape labels, Shape annotations, int budgetBytes) {
+            BiPredicate<JsonNode, JsonNode> ownerFilter,
+            Fields content,
+            Shape labels,
+            Shape annotations,
+            int budgetBytes) {
         Shape managed = items(
                         1, fields().with(SHORT_SCALAR, "manager", "operation").andOtherFields())
                 .where((entry, _) ->

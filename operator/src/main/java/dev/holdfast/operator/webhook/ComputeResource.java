@@ -98,7 +98,9 @@ enum ComputeResource {
     }
 
     private Optional<String> quantityText(@Nullable Map<String, Quantity> quantitiesByResource) {
-        return Optional.ofNullable(quantitiesByResource).map(all -> all.get(resourceName)).map(Quantity::toString);
+        return Optional.ofNullable(quantitiesByResource)
+                .map(all -> all.get(resourceName))
+                .map(Quantity::toString);
     }
 
     private static Optional<Long> parseScaled(String text, int decimalShift) {

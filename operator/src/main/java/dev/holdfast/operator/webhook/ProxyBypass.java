@@ -96,9 +96,11 @@ final class ProxyBypass {
         return kindsByVariable.getOrDefault(name, ValueKind.EMPTY) != ValueKind.EMPTY;
     }
 
-    private static boolean hasProxyVariableInSameLetterCase(String noProxyVariableName, Map<String, ValueKind> kindsByVariable) {
+    private static boolean hasProxyVariableInSameLetterCase(
+            String noProxyVariableName, Map<String, ValueKind> kindsByVariable) {
         return ProxyVariableSource.PROXY_VARIABLES.stream()
-                .anyMatch(proxy -> isSet(proxy, kindsByVariable) && proxy.endsWith("proxy") == noProxyVariableName.endsWith("proxy"));
+                .anyMatch(proxy -> isSet(proxy, kindsByVariable)
+                        && proxy.endsWith("proxy") == noProxyVariableName.endsWith("proxy"));
     }
 
     private static String variableReference(String name) {

@@ -64,7 +64,8 @@ sealed interface ReviewMemoryEstimate {
         return entries > MAX_POD_SPEC_LIST_ENTRIES
                 ? new Rejected("a pod has at most " + MAX_POD_SPEC_LIST_ENTRIES
                         + " containers, volumes and similar entries together")
-                : new Accepted(Math.min(MAX_MEMORY_BYTES, memoryBytes + (long) HEAP_BYTES_PER_POD_SPEC_LIST_ENTRY * entries));
+                : new Accepted(
+                        Math.min(MAX_MEMORY_BYTES, memoryBytes + (long) HEAP_BYTES_PER_POD_SPEC_LIST_ENTRY * entries));
     }
 
     /** The review can be processed, and needs an estimated {@code memoryBytes} bytes, at most {@link #MAX_MEMORY_BYTES}. */

@@ -142,8 +142,9 @@ final class SidecarResources {
             return;
         }
         long request = limitRangeConstraints.clamp(wanted.get());
-        Optional<Long> limit =
-                limitFromAnnotation.isPresent() ? limitFromAnnotation.map(AnnotatedAmount::amount) : defaultLimitForRequest(request);
+        Optional<Long> limit = limitFromAnnotation.isPresent()
+                ? limitFromAnnotation.map(AnnotatedAmount::amount)
+                : defaultLimitForRequest(request);
         if (limit.isPresent()) {
             if (requestFromAnnotation.isPresent()) {
                 requireRequestFitsLimit(requestFromAnnotation.get(), limit.get());
@@ -218,7 +219,10 @@ final class SidecarResources {
      * @param sidecarResources the resources that the sidecar actually gets
      */
     static List<String> warnings(
-            Pod pod, ResourceRequirements chartResources, ResourceRequirements sidecarResources, List<LimitRange> ranges) {
+            Pod pod,
+            ResourceRequirements chartResources,
+            ResourceRequirements sidecarResources,
+            List<LimitRange> ranges) {
         List<String> warnings = new ArrayList<>();
         for (ComputeResource resource : ComputeResource.values()) {
             long room = new PodLevelResources(pod.getSpec(), resource).remainingRequestBudgetForSidecars();

@@ -46,7 +46,8 @@ record ActiveTermHandle(ElectionState state, Term term) implements ActiveTerm {
     public Duration prolong() {
         if (term.requestedEndReason().isPresent() && state.mayExtendValidityInHandOver(term)) {
             Duration left = term.remainingHandOverTime(state.handOverTimeout, state.redlock.now());
-            term.lease.prolong(left.compareTo(Term.DEFAULT_MAX_GRANTED_VALIDITY) < 0 ? left : Term.DEFAULT_MAX_GRANTED_VALIDITY);
+            term.lease.prolong(
+                    left.compareTo(Term.DEFAULT_MAX_GRANTED_VALIDITY) < 0 ? left : Term.DEFAULT_MAX_GRANTED_VALIDITY);
         }
         return promise();
     }

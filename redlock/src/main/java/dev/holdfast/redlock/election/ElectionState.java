@@ -566,7 +566,8 @@ class ElectionState {
     }
 
     void onValidityEnded(Term term) {
-        submitWhenDoneOrTimedOut(endTerm(term, term.requestedEndReason().orElseThrow()), () -> onListenersFinished(term));
+        submitWhenDoneOrTimedOut(
+                endTerm(term, term.requestedEndReason().orElseThrow()), () -> onListenersFinished(term));
     }
 
     /**

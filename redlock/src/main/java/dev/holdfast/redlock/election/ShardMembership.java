@@ -469,7 +469,8 @@ final class ShardMembership {
      * the meantime. Otherwise the write does not count, because those nodes may have lost the entry of such a pod.
      */
     private synchronized void onEntryStoredWithQuarantinedNodes(MemberState writtenState, Tick sent) {
-        if ((writtenState == MemberState.TAKES || writtenState == MemberState.FULL) && isMembershipValid(environment.now())) {
+        if ((writtenState == MemberState.TAKES || writtenState == MemberState.FULL)
+                && isMembershipValid(environment.now())) {
             membershipRenewedAt = sent;
             entryWrittenAt = sent;
         }
@@ -515,7 +516,8 @@ final class ShardMembership {
             mayHaveEntryInRedis = false;
             needsEarlyPoll |= shardDemand.isStopped() || pendingResizeElections != null;
         }
-        read.map(RosterEntry::newestPerPod).ifPresent(entries -> onRosterEntries(executor, entries, writtenState, sent));
+        read.map(RosterEntry::newestPerPod)
+                .ifPresent(entries -> onRosterEntries(executor, entries, writtenState, sent));
         scheduleNextPoll();
     }
 

@@ -50,7 +50,8 @@ record ClusterNameClaim(
      * @param replacedClusterIdentity the identity that this cluster replaces, which is treated as {@link #NO_IDENTITY}
      * @param nodeCount the total number of nodes
      */
-    ClusterNameClaim updatedFromStoredIdentities(List<String> storedIdentities, int nodeCount, String replacedClusterIdentity) {
+    ClusterNameClaim updatedFromStoredIdentities(
+            List<String> storedIdentities, int nodeCount, String replacedClusterIdentity) {
         int quorum = NodeCalls.quorum(nodeCount);
         List<String> claimants = storedIdentities.stream()
                 .filter(claimant -> isEligibleOwner(claimant, replacedClusterIdentity))
@@ -65,7 +66,8 @@ record ClusterNameClaim(
         Optional<String> withQuorum = ranking.stream()
                 .filter(claimant -> Collections.frequency(claimants, claimant) >= quorum)
                 .findFirst();
-        String known = withQuorum.orElse(isEligibleOwner(lastKnownOwner, replacedClusterIdentity) ? lastKnownOwner : NO_IDENTITY);
+        String known = withQuorum.orElse(
+                isEligibleOwner(lastKnownOwner, replacedClusterIdentity) ? lastKnownOwner : NO_IDENTITY);
         if (!known.equals(NO_IDENTITY) && !known.equals(ownIdentity)) {
             return new ClusterNameClaim(ownIdentity, false, known, Optional.of(known), Set.of());
         }
@@ -80,11 +82,13 @@ record ClusterNameClaim(
                         || Collections.frequency(claimants, other) + unresponsiveNodes >= quorum);
         Set<String> losers = ahead.isPresent()
                 ? Set.of()
-                : Stream.concat(Stream.of(NO_IDENTITY), storedIdentities.stream()).collect(Collectors.toUnmodifiableSet());
+                : Stream.concat(Stream.of(NO_IDENTITY), storedIdentities.stream())
+                        .collect(Collectors.toUnmodifiableSet());
         return new ClusterNameClaim(ownIdentity, withQuorum.isPresent(), known, ahead, losers);
     }
 
     private boolean isEligibleOwner(String clusterIdentity, String replacedClusterIdentity) {
-        return clusterIdentity.equals(ownIdentity) || !(clusterIdentity.equals(NO_IDENTITY) || clusterIdentity.equals(replacedClusterIdentity));
+        return clusterIdentity.equals(ownIdentity)
+                || !(clusterIdentity.equals(NO_IDENTITY) || clusterIdentity.equals(replacedClusterIdentity));
     }
 }

@@ -240,7 +240,8 @@ final class RedisLockNode implements LockNode {
         }
     }
 
-    private void onConnected(NodeConnection fresh, Handshake completedHandshake, Optional<AdmissionMarker> reportedMarker) {
+    private void onConnected(
+            NodeConnection fresh, Handshake completedHandshake, Optional<AdmissionMarker> reportedMarker) {
         isConnecting = false;
         if (closed
                 || (connection != null && (!isUnresponsive(environment.now()) || hasUnhandledResponse(connection)))) {
@@ -389,7 +390,8 @@ final class RedisLockNode implements LockNode {
     private void write() {
         while (connection != null
                 && ((!priorityCalls.isEmpty() && callsInFlight.size() < MAX_BATCH_SIZE)
-                        || (!nextQueueToSend().isEmpty() && callsInFlight.size() < MAX_PIPELINE_DEPTH_FOR_QUEUED_REQUESTS))) {
+                        || (!nextQueueToSend().isEmpty()
+                                && callsInFlight.size() < MAX_PIPELINE_DEPTH_FOR_QUEUED_REQUESTS))) {
             NodeCall call = priorityCalls.isEmpty() ? takeNextBatch() : priorityCalls.remove();
             if (call != null) {
                 write(connection, call);

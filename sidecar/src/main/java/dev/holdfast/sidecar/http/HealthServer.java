@@ -48,8 +48,8 @@ public final class HealthServer {
     public HealthServer(Vertx vertx, List<Election> locksRequiredForStart, Supplier<String> metrics) {
         this.locksRequiredForStart =
                 locksRequiredForStart.stream().map(ElectionEventDispatcher::new).toList();
-        Connections connections =
-                new Connections(vertx, new Connections.Limits(MAX_CONNECTIONS, MAX_WAITING_STARTUP_PROBES, MAX_BUFFERED_BYTES));
+        Connections connections = new Connections(
+                vertx, new Connections.Limits(MAX_CONNECTIONS, MAX_WAITING_STARTUP_PROBES, MAX_BUFFERED_BYTES));
         // The probes do not check whether Redis is reachable, apart from a limited wait at startup. A Redis outage is
         // no reason to restart the sidecar or to block a rollout.
         this.routes = new Routes(vertx, connections, _ -> Optional.empty())

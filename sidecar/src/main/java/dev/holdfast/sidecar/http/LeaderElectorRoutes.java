@@ -60,7 +60,8 @@ final class LeaderElectorRoutes {
 
     private JsonObject holderJson(LeaderLock lock, boolean grantsValidity) {
         Election election = lock.election();
-        JsonObject holder = LockState.render(election, grantsValidity ? lock.grantValidityWithoutWorkerId() : election.leadership())
+        JsonObject holder = LockState.render(
+                        election, grantsValidity ? lock.grantValidityWithoutWorkerId() : election.leadership())
                 .getJsonObject("holder");
         String current = holder == null ? "" : holderName(holder, election);
         if (!current.equals(lastHolderName)) {

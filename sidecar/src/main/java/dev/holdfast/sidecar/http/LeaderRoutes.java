@@ -139,7 +139,11 @@ final class LeaderRoutes {
             lock.workers().recordRequestWithoutWorkerId(call);
             Tick requestedAt = election.now();
             ElectionEventDispatcher.longPoll(
-                    call, List.of(lock.eventDispatcher()), lock::isHeldForRequestWithoutWorkerId, timeout.orElse(DEFAULT_WAIT_TIMEOUT), () -> {
+                    call,
+                    List.of(lock.eventDispatcher()),
+                    lock::isHeldForRequestWithoutWorkerId,
+                    timeout.orElse(DEFAULT_WAIT_TIMEOUT),
+                    () -> {
                         // Measure the wait before computing the validity. The client adds both to its request time to
                         // get its deadline. In the opposite order, a process pause between the two steps would make
                         // that deadline too late.
@@ -253,7 +257,8 @@ final class LeaderRoutes {
         @Override
         public State state(boolean willBeSent) {
             Election election = lock.election();
-            JsonObject json = LockState.render(election, willBeSent ? lock.grantValidityWithoutWorkerId() : election.leadership());
+            JsonObject json = LockState.render(
+                    election, willBeSent ? lock.grantValidityWithoutWorkerId() : election.leadership());
             return new State(json, lock.eventDispatcher().isLeaseAtRiskOfExpiry() && json.getBoolean("held"));
         }
 

@@ -168,7 +168,8 @@ final class MutexRoutes {
      * Cancels the acquire request with this request id, and releases its lease if it has one. The id is remembered as
      * cancelled, because the cancellation may overtake the original request, or the close of that request's connection.
      */
-    private void handleCancel(Call call, Mutex mutex, AcquireOptions acquireOptions, Optional<CallerDigest> requestDigest) {
+    private void handleCancel(
+            Call call, Mutex mutex, AcquireOptions acquireOptions, Optional<CallerDigest> requestDigest) {
         CallerDigest known = requestDigest.orElseThrow(
                 () -> new BadRequestException("Holdfast-Cancel needs the requestId of the request to cancel"));
         idempotencyCache.cancel(known, acquireOptions, mutex.now()).ifPresent(outcome -> {

@@ -108,9 +108,10 @@ final class ShardRoutes {
         if (!lock.workers().recordShardResignation(call, election, (int) shard, token)) {
             lock.shards().asked(false); // Stop accepting shards first, or this one could return before the next poll.
         }
-        CompletableFuture<Boolean> released = lock.workers().endAssignmentOfResigningWorker(call.workerId(), election, token)
-                ? election.resign(token, lock.workers().standDownDuration(call, standDown))
-                : CompletableFuture.completedFuture(false);
+        CompletableFuture<Boolean> released =
+                lock.workers().endAssignmentOfResigningWorker(call.workerId(), election, token)
+                        ? election.resign(token, lock.workers().standDownDuration(call, standDown))
+                        : CompletableFuture.completedFuture(false);
         call.whenReady(released, wasHeld -> {
             if (wasHeld) {
                 call.respond(200, lock.renderAfterResignation(call));

@@ -107,8 +107,8 @@ final class ShardState {
      *     being handed over are released immediately
      */
     JsonObject poll(Call call, boolean wantsMore, boolean isFinished) {
-        BiPredicate<Election, Long> tryFinish =
-                (election, token) -> isFinished && workers.endAssignmentOfResigningWorker(call.workerId(), election, token);
+        BiPredicate<Election, Long> tryFinish = (election, token) ->
+                isFinished && workers.endAssignmentOfResigningWorker(call.workerId(), election, token);
         if (call.workerHeaders().isEmpty()) {
             return render(workers::grantValidityWithoutWorkerId, true, tryFinish);
         }

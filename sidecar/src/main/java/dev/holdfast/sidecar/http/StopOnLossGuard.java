@@ -140,7 +140,8 @@ public final class StopOnLossGuard {
      * probe grants nothing and does not delay the hand-over of the other locks.
      */
     private Optional<FailedProbe> tryGrantValidity(Duration validity) {
-        return findProbeFailure(Election::leadership).or(() -> findProbeFailure(election -> election.promise(validity)));
+        return findProbeFailure(Election::leadership)
+                .or(() -> findProbeFailure(election -> election.promise(validity)));
     }
 
     private Optional<FailedProbe> findProbeFailure(Function<Election, Leadership> leadershipOf) {

@@ -91,7 +91,9 @@ record PodCondition(
         if (!owned.isEmpty()) {
             return held(lock, report, flags, nextShardCount);
         }
-        CandidateReport without = shards.isSuspended() ? CandidateReport.suspended() : candidateReportForPodOwningNoShard(shards, elections);
+        CandidateReport without = shards.isSuspended()
+                ? CandidateReport.suspended()
+                : candidateReportForPodOwningNoShard(shards, elections);
         String message =
                 ConditionMessage.of(without, flags).readyFor(nextShardCount).text();
         return new PodCondition(lock, false, without.reason(), message, 0, 0, report);

@@ -28,7 +28,9 @@ final class LeaseMetrics {
         0.0005, 0.001, 0.002, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5
     };
 
-    private static final double[] RELEASE_TO_ACQUISITION_SECONDS_BUCKETS = {0.001, 0.002, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 1, 5};
+    private static final double[] RELEASE_TO_ACQUISITION_SECONDS_BUCKETS = {
+        0.001, 0.002, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 1, 5
+    };
 
     /** Buckets for acquisition time, ranging from a free lock to waiting an hour for another holder. */
     private static final double[] ACQUIRE_WAIT_SECONDS_BUCKETS = {0.001, 0.005, 0.025, 0.1, 0.5, 2, 10, 60, 600, 3600};
@@ -63,7 +65,8 @@ final class LeaseMetrics {
                 "Time from when a waiter observes the release until it holds the lock",
                 RELEASE_TO_ACQUISITION_SECONDS_BUCKETS,
                 "lock");
-        renewalAttemptsByOutcome = registry.counter("holdfast_lock_renewals_total", "Rounds of renewal, by outcome", "lock", "outcome");
+        renewalAttemptsByOutcome =
+                registry.counter("holdfast_lock_renewals_total", "Rounds of renewal, by outcome", "lock", "outcome");
         successfulRenewalLatencies = registry.histogram(
                 "holdfast_lock_renewal_duration_seconds",
                 "How long a quorum of Redis nodes took to renew a lease",
@@ -92,11 +95,16 @@ final class LeaseMetrics {
     void initLockSeries(String lock) {
         queuedWaiters.initLabelValues(lock);
         resumedLeases.initLabelValues(lock);
-        List.of(successfulAcquisitionDurations, releaseToAcquisitionDurations, successfulRenewalLatencies, holdDurations)
+        List.of(
+                        successfulAcquisitionDurations,
+                        releaseToAcquisitionDurations,
+                        successfulRenewalLatencies,
+                        holdDurations)
                 .forEach(times -> times.initLabelValues(lock));
         List.of("acquired", "held", "contended", "no-quorum", "cancelled")
                 .forEach(outcome -> acquisitionAttemptsByOutcome.initLabelValues(lock, outcome));
-        List.of("renewed", "missed", "lost").forEach(outcome -> renewalAttemptsByOutcome.initLabelValues(lock, outcome));
+        List.of("renewed", "missed", "lost")
+                .forEach(outcome -> renewalAttemptsByOutcome.initLabelValues(lock, outcome));
         List.of("released", "lost", "max-hold").forEach(reason -> endedLeases.initLabelValues(lock, reason));
     }
 

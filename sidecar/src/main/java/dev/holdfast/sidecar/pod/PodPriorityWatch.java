@@ -102,8 +102,8 @@ final class PodPriorityWatch implements PodWatch {
         if (firstRequestSinceStartOrFailureAt == null) {
             firstRequestSinceStartOrFailureAt = now;
         }
-        hasContainerRecentlyFailed &=
-                now.leastSince(firstRequestSinceStartOrFailureAt) < ContainersPhase.MIN_UPTIME_TO_COUNT_AS_STABLE.toNanos();
+        hasContainerRecentlyFailed &= now.leastSince(firstRequestSinceStartOrFailureAt)
+                < ContainersPhase.MIN_UPTIME_TO_COUNT_AS_STABLE.toNanos();
         if (containersPhase == ContainersPhase.FAILING) {
             containersPhase = ContainersPhase.JUST_STARTED;
             podReadDelay = INITIAL_POD_READ_DELAY;

@@ -65,7 +65,8 @@ public final class SavedState {
         return new WorkerHistoryStore(resolveStateFile("workers", SharedMemoryFiles::workerHistoryFile));
     }
 
-    private Optional<Path> resolveStateFile(String fileNameInVolume, Function<SharedMemoryFiles, Path> pathInSharedMemory) {
+    private Optional<Path> resolveStateFile(
+            String fileNameInVolume, Function<SharedMemoryFiles, Path> pathInSharedMemory) {
         return volumeDirectory
                 .map(directory -> directory.resolve(fileNameInVolume))
                 .or(() -> sharedMemoryFiles.map(pathInSharedMemory))

@@ -126,7 +126,9 @@ public final class SharingRules {
             NodeSetResolution nodes, Optional<Waiting> missingReferenceReason, Optional<String> configuration) {
         boolean waitsToMove =
                 nodes instanceof Waiting waiting && waiting.reason().equals(Waiting.NODE_SET_REPLACED);
-        return missingReferenceReason.isPresent() && configuration.isEmpty() && !waitsToMove ? missingReferenceReason.get() : nodes;
+        return missingReferenceReason.isPresent() && configuration.isEmpty() && !waitsToMove
+                ? missingReferenceReason.get()
+                : nodes;
     }
 
     /**

@@ -95,7 +95,8 @@ public final class HandoverRequester {
      */
     Optional<Succession> replanWithLiveReads(DistributedLock lock, Succession cached) {
         if (cached.dueHandovers().stream()
-                .allMatch(it -> isAlreadyRequested(cached, it) && !RolloutHolderEvictor.mayNeedToEvictHolder(cached, it))) {
+                .allMatch(it ->
+                        isAlreadyRequested(cached, it) && !RolloutHolderEvictor.mayNeedToEvictHolder(cached, it))) {
             return Optional.empty();
         }
         Function<Pod, CordonState> confirmedCordons = pod -> Optional.of(cordonLookup.apply(pod))

@@ -107,7 +107,8 @@ public record PreferredCondition(String reason, String message, Optional<Instant
                     "HolderCannotMove",
                     pod.name() + " is better, but " + holder.name() + " keeps the lock: " + whyHarmful.get());
         }
-        Optional<Instant> again = succession.podFailureBackoffEnd(pod, PREFERENCE).filter(succession.now()::isBefore);
+        Optional<Instant> again =
+                succession.podFailureBackoffEnd(pod, PREFERENCE).filter(succession.now()::isBefore);
         if (again.isPresent()) {
             return new PreferredCondition(
                     REASON_BETTER_POD_NOT_READY,

@@ -171,7 +171,9 @@ public record Succession(
             RankedPod successor = rankedPods.stream()
                     .filter(pod -> isAvailableAsSuccessor.test(pod)
                             && pod.whyCannotTakeOver(pods).isEmpty())
-                    .filter(pod -> podFailureBackoffEnd(pod, cause).filter(now::isBefore).isEmpty())
+                    .filter(pod -> podFailureBackoffEnd(pod, cause)
+                            .filter(now::isBefore)
+                            .isEmpty())
                     .findFirst()
                     .orElseGet(() -> holder(heldLease));
             return new PlannedHandover(heldLease, successor, cause, failed);

@@ -133,7 +133,8 @@ final class UnreadyPolicy implements HandoverPolicy {
             return Optional.empty();
         }
         Optional<String> exemption = whyReadinessIsIgnored(succession, holder);
-        if (exemption.isPresent() || succession.pendingHandoverRequest(heldLease).isPresent()) {
+        if (exemption.isPresent()
+                || succession.pendingHandoverRequest(heldLease).isPresent()) {
             return exemption;
         }
         Optional<RankedPod> next = succession

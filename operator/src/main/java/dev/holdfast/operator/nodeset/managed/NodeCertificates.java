@@ -29,7 +29,11 @@ public final class NodeCertificates {
      * @param trustedCaBundles the distinct CA bundles that sidecars may currently have, the most reliable first
      */
     public static Tls ensureCurrent(
-            RedisNodeSet set, SecretStore store, boolean wereSecretsCopied, List<String> trustedCaBundles, Instant now) {
+            RedisNodeSet set,
+            SecretStore store,
+            boolean wereSecretsCopied,
+            List<String> trustedCaBundles,
+            Instant now) {
         NodeSetNames names = NodeSetNames.of(set);
         Optional<Secret> secret = store.find(names.namespace(), names.tlsSecretName());
         Optional<Tls> stored = secret.filter(it -> !wereSecretsCopied && NodeDependentResources.ownsSecret(set, it))
@@ -61,7 +65,8 @@ public final class NodeCertificates {
      *
      * @param secretPropagationTimeout how long kubelets may take to deliver a changed Secret to pods
      */
-    public static Optional<Instant> restartsBlockedUntil(NodeFiles files, Duration secretPropagationTimeout, Instant now) {
+    public static Optional<Instant> restartsBlockedUntil(
+            NodeFiles files, Duration secretPropagationTimeout, Instant now) {
         return files.tls()
                 .map(tls -> tls.distributedToSidecarsAt().plus(secretPropagationTimeout))
                 .filter(now::isBefore);

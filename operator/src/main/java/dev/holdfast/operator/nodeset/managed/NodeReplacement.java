@@ -226,7 +226,8 @@ public final class NodeReplacement implements NodeSpreader.Evictor {
          */
         static ReplacementPlan of(int desiredNodeCount, List<NodeUpdateState> updateStates) {
             if (updateStates.size() < desiredNodeCount) {
-                return new ReplacementPlan(desiredNodeCount, 0, Optional.empty(), Optional.of("each Redis node has a StatefulSet"));
+                return new ReplacementPlan(
+                        desiredNodeCount, 0, Optional.empty(), Optional.of("each Redis node has a StatefulSet"));
             }
             int upToDateCount = (int)
                     updateStates.stream().filter(NodeUpdateState::isUpToDate).count();

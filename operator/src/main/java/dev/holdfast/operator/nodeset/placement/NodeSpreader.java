@@ -93,7 +93,12 @@ public final class NodeSpreader {
             boolean areAllPodsReady) {
         Placement placement = Placement.of(set, pods);
         return new PlacementAnalysis(
-                set, isBootstrapped, statefulSets, pods, placement, moveTargetFinder.decide(set, placement, areAllPodsReady));
+                set,
+                isBootstrapped,
+                statefulSets,
+                pods,
+                placement,
+                moveTargetFinder.decide(set, placement, areAllPodsReady));
     }
 
     /**
@@ -105,7 +110,10 @@ public final class NodeSpreader {
      * @return the {@code NodesSpread} condition; empty for a single-node set
      */
     public Optional<SpreadCondition> moveNextIfSafe(
-            PlacementAnalysis placementAnalysis, List<StatefulSet> nodes, BooleanSupplier canSpareRedisNode, ApplyErrors errors) {
+            PlacementAnalysis placementAnalysis,
+            List<StatefulSet> nodes,
+            BooleanSupplier canSpareRedisNode,
+            ApplyErrors errors) {
         int size = placementAnalysis.set().getSpec().nodes();
         if (size == 1) {
             return Optional.empty();

@@ -141,7 +141,11 @@ public final class LockAdmin {
      * updating the Service for the next holder.
      */
     public void releaseLeasesAsync(
-            RedisNodeSet set, LockFile.Nodes lockNodes, String lock, String pod, Map<Integer, Long> fencingTokensBySlot) {
+            RedisNodeSet set,
+            LockFile.Nodes lockNodes,
+            String lock,
+            String pod,
+            Map<Integer, Long> fencingTokensBySlot) {
         String holder = holderName(lockNodes, pod);
         SharedNodes shared = nodeClient.withAdminAccess(set, credentials.apply(set), Function.identity());
         NodeSet on = toEngineNodeSet(shared, lockNodes);
@@ -173,7 +177,8 @@ public final class LockAdmin {
     }
 
     /** Reads the leases that the Redis nodes store for these locks. See {@link NodeClient#readEntries}. */
-    public LockEntriesSnapshot readEntries(RedisNodeSet set, Map<String, Map<String, Integer>> slotCountsBySetUidAndLock) {
+    public LockEntriesSnapshot readEntries(
+            RedisNodeSet set, Map<String, Map<String, Integer>> slotCountsBySetUidAndLock) {
         return nodeClient.readEntries(set, credentials.apply(set), slotCountsBySetUidAndLock);
     }
 

@@ -48,9 +48,13 @@ public interface NodeClient {
      *     {@link LockEntries#read}
      */
     default LockEntriesSnapshot readEntries(
-            RedisNodeSet set, Credentials operatorCredentials, Map<String, Map<String, Integer>> slotCountsBySetUidAndLock) {
+            RedisNodeSet set,
+            Credentials operatorCredentials,
+            Map<String, Map<String, Integer>> slotCountsBySetUidAndLock) {
         return new LockEntriesSnapshot(withAdminAccess(
-                set, operatorCredentials, it -> LockEntries.read(it.set(NodeSetNames.uid(set)), it.resolver(), slotCountsBySetUidAndLock)));
+                set,
+                operatorCredentials,
+                it -> LockEntries.read(it.set(NodeSetNames.uid(set)), it.resolver(), slotCountsBySetUidAndLock)));
     }
 
     /**
@@ -127,13 +131,16 @@ public interface NodeClient {
 
         @Override
         public <T> T withAdminAccess(RedisNodeSet set, Credentials operatorCredentials, Function<SharedNodes, T> work) {
-            return permitReleaser.callWithoutConcurrencyPermit(() -> delegate.withAdminAccess(set, operatorCredentials, work));
+            return permitReleaser.callWithoutConcurrencyPermit(
+                    () -> delegate.withAdminAccess(set, operatorCredentials, work));
         }
 
         /** Delegates directly, because the caller is not a reconciliation and so has no permit to give up. */
         @Override
         public LockEntriesSnapshot readEntries(
-                RedisNodeSet set, Credentials operatorCredentials, Map<String, Map<String, Integer>> slotCountsBySetUidAndLock) {
+                RedisNodeSet set,
+                Credentials operatorCredentials,
+                Map<String, Map<String, Integer>> slotCountsBySetUidAndLock) {
             return delegate.readEntries(set, operatorCredentials, slotCountsBySetUidAndLock);
         }
 

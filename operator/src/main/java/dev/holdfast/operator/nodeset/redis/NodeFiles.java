@@ -89,7 +89,8 @@ public record NodeFiles(String operatorPassword, List<NodeUser> users, String fu
      * a new password, so the operator then replaces their pods.
      */
     public static NodeFiles read(Optional<Secret> nodeFilesSecret) {
-        String password = nodeFilesSecret.map(secret -> SecretStore.decodedValue(secret, OPERATOR_PASSWORD_KEY))
+        String password = nodeFilesSecret
+                .map(secret -> SecretStore.decodedValue(secret, OPERATOR_PASSWORD_KEY))
                 .orElse("");
         List<NodeUser> users =
                 nodeFilesSecret
@@ -98,8 +99,10 @@ public record NodeFiles(String operatorPassword, List<NodeUser> users, String fu
                         .stream()
                         .filter(user -> user.rights() != Rights.EVERYTHING)
                         .toList();
-        String functions =
-                nodeFilesSecret.map(Secret::getData).map(data -> data.get(FUNCTIONS_FILE)).orElse("");
+        String functions = nodeFilesSecret
+                .map(Secret::getData)
+                .map(data -> data.get(FUNCTIONS_FILE))
+                .orElse("");
         return new NodeFiles(password.isEmpty() ? newPassword() : password, users, functions, Optional.empty());
     }
 

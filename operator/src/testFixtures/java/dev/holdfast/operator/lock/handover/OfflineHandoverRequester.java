@@ -33,7 +33,9 @@ public final class OfflineHandoverRequester {
         handoverRequester
                 .replanWithLiveReads(lock, cached)
                 .ifPresent(confirmed -> confirmed.dueHandovers().stream()
-                        .filter(it -> !confirmed.pendingHandoverRequest(it.heldLease()).equals(Optional.of(it.resignRequest())))
+                        .filter(it -> !confirmed
+                                .pendingHandoverRequest(it.heldLease())
+                                .equals(Optional.of(it.resignRequest())))
                         .flatMap(it -> it.patches(confirmed.pods().lockName(), confirmed.now()).stream())
                         .forEach(patch -> annotate.accept(patch.pod(), patch.annotations())));
     }
