@@ -133,8 +133,8 @@ paths:
       tags: [locks]
       summary: The state of a lock, now or as soon as this pod holds it
       description: |
-        For mode Shards, the response lists the shards of this pod. The pod gets shards only while it polls. The sidecar delays its first response until the other pods can see
-        that this pod wants shards, for 5 seconds at most. That response usually lists no shards yet. If you stop polling, the pod hands its shards over 10 seconds after your last request, or after one `leaseDuration` if that is longer.
+        For mode Shards, the response lists the shards of this pod. The pod gets shards only while it polls. The sidecar delays its first response for up to 5 seconds, until the other pods can see
+        that this pod wants shards. That response usually lists no shards yet. If you stop polling, the pod hands its shards over 10 seconds after your last request, or after one `leaseDuration` if that is longer.
 
         A request with `Holdfast-Worker` gets its response at once, and the response lists only that worker's shards. The parameters `finished` and `more` then apply only to that worker.
       parameters:
