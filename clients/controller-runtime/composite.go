@@ -34,8 +34,8 @@ var errForeignHolder = errors.New("another elector holds the Lease")
 // leaseTimings are the controller's settings for Lease-based election. They have the same meanings as in client-go.
 type leaseTimings struct{ duration, renewDeadline, retryPeriod time.Duration }
 
-// leaseTimingsFromOptions returns the Lease timings that the options configure, or the defaults if client-go would have
-// rejected them.
+// leaseTimingsFromOptions returns the Lease timings that the options configure, with the retry period capped at its
+// default. It returns the defaults if client-go would have rejected the configured timings.
 func leaseTimingsFromOptions(options manager.Options, timeUnit time.Duration) leaseTimings {
 	defaults := leaseTimings{defaultLeaseDurationSeconds * timeUnit, renewDeadlineSeconds * timeUnit, pollPeriodSeconds * timeUnit}
 	configured := leaseTimings{
@@ -176,9 +176,12 @@ func (c *compositeLock) read(ctx context.Context) (*leaseSnapshot, error) {
 	return current, nil
 }
 
-// renew updates the Lease with the holder identity that all pods of the Holdfast lock share, and extends the renewal
-// deadline. The caller must have checked that no other live elector holds the Lease. It returns nil if this pod may
-// lead, which it also may if RBAC forbids the update.
+// renew updates the Lease with the holder identity that all pods of the Holdfast lock share. The caller must have
+// checked that no other live elector holds the Lease. During the migration window, a successful update extends the
+// renewal deadline.
+//
+// It returns nil if this pod may lead, which some failed updates allow too: one that RBAC forbids, and, outside the
+// migration window, any except a conflict or a cancellation.
 func (c *compositeLock) renew(ctx context.Context, current *leaseSnapshot) (err error) {
 	lease := c.buildRenewedLease(current)
 	seenAt, _ := time.Parse(time.RFC3339, lease.Annotations[foreignHolderSeenAtAnnotation])

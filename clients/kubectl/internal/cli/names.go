@@ -113,7 +113,8 @@ func ArgCountBetween(minArgs, maxArgs int) cobra.PositionalArgs {
 // LabelSelector is the value of the -l flag. Without that flag, everything matches.
 type LabelSelector struct{ labels.Selector }
 
-// AddSelectorFlag adds the -l flag to a command. The help text uses what as the name of the selected objects.
+// AddSelectorFlag adds the -l flag to a command. pluralNoun names the selected objects in the help text, such as
+// "locks".
 func AddSelectorFlag(command *cobra.Command, what string) *LabelSelector {
 	s := &LabelSelector{labels.Everything()}
 	command.Flags().FuncP("selector", "l", "Only the "+what+" whose labels match this `selector`", func(input string) (err error) {

@@ -57,8 +57,8 @@ func (a API) KubeletVersions() (map[string]string, error) {
 	return versions, nil
 }
 
-// RereadPod returns the current state of a pod, or ErrPodGone. Like the calls that change pods, it still works after
-// the user has interrupted the command.
+// RereadPod returns the current state of a pod, or ErrPodGone. Like the calls that change pods, it keeps working for
+// cleanupGracePeriod if the user interrupts the command.
 func (a API) RereadPod(pod Pod) (Pod, error) {
 	current, err := doRequest[Pod](a.withCleanupGracePeriod(), a.newObjectRequest(http.MethodGet, coreAPIPath, "pods", pod.Metadata))
 	switch {
@@ -87,7 +87,8 @@ func (a API) SidecarWarnings(pod Pod) ([]PodEvent, error) {
 	return list[PodEvent](a.withCleanupGracePeriod(), coreAPIPath, Scope{Namespace: pod.Metadata.Namespace}, "events", listOptions{fields: selector})
 }
 
-// SetSidecarImage patches the sidecar's image. It returns ErrPodChanged if the pod has changed since it was read.
+// SetSidecarImage patches the sidecar's image. Except in a dry run, it returns ErrPodChanged if the pod has changed
+// since it was read.
 func (a API) SetSidecarImage(pod Pod, image TargetImage, dryRun bool) error {
 	var patch []Object
 	if !dryRun {
@@ -163,7 +164,8 @@ func mutate[T any](a API, request *rest.Request, contentType string, body any, d
 	return doRequestWithBody[T](a.withCleanupGracePeriod(), request, contentType, body)
 }
 
-// CreatePod creates a pod, and returns it with the changes of the admission webhooks.
+// CreatePod creates a pod, and returns it with the changes of the admission webhooks. With dryRun, the API server
+// stores nothing.
 func (a API) CreatePod(namespace string, manifest Object, dryRun bool) (Pod, error) {
 	request := a.newRequest(http.MethodPost, coreAPIPath, Scope{Namespace: namespace}, "pods").Param("fieldManager", fieldManager)
 	return mutate[Pod](a, request, "application/json", manifest, dryRun)

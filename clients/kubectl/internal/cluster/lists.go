@@ -71,7 +71,8 @@ func (a API) NodeSets(scope Scope) ([]NodeSet, error) {
 	return list[NodeSet](a, holdfastAPIPath, scope, "redisnodesets", listOptions{})
 }
 
-// DefaultNodeSets lists the default RedisNodeSet, which is named "cluster", if it exists.
+// DefaultNodeSets lists the RedisNodeSets that have the default node set's name, "cluster". It searches all namespaces,
+// or only DefaultOperatorNamespace if RBAC denies that.
 func (a API) DefaultNodeSets() ([]NodeSet, error) {
 	return listOperatorObjects[NodeSet](a, holdfastAPIPath, "redisnodesets", listOptions{fields: "metadata.name=" + DefaultNodeSetName})
 }

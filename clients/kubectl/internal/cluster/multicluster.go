@@ -98,8 +98,8 @@ func (l Lock) UnheldSince() time.Time {
 	return since
 }
 
-// HasNewerRemoteHolder reports whether a pod of another cluster holds the lock with a higher fencing token than this
-// one.
+// HasNewerRemoteHolder reports whether a pod of another cluster holds the lock with a fencing token higher than the
+// given one.
 func (l Lock) HasNewerRemoteHolder(token string) bool {
 	holder, isRemote := l.RemoteHolder()
 	number, err := strconv.ParseInt(token, 10, 64)

@@ -45,9 +45,9 @@ func (p Pod) UsesHoldfastRun(lock string) bool {
 	return strings.HasPrefix(p.LockCondition(lock).Message, "with holdfast-run, ")
 }
 
-// LacksWorker reports whether the sidecar says that all workers, the application's calls that poll for this lock, have
-// exited or stopped polling. A holder says so only if no other pod takes over. The phrase must match
-// ConditionMessage.Flag in the Java module contract.
+// LacksWorker reports whether the sidecar says that all of the application's workers for this lock have exited or
+// stopped polling. A worker is a client library call that polls the sidecar for the lock. A holder's sidecar says so
+// only if no other pod takes over. The phrase must match ConditionMessage.Flag in the Java module contract.
 func (p Pod) LacksWorker(lock string) bool {
 	return strings.Contains(p.LockCondition(lock).Message, "without a worker, ")
 }

@@ -135,8 +135,8 @@ func (r *Report) LockOfPod(pod cluster.Pod, name string) (cluster.Lock, bool) {
 	return lock, exists
 }
 
-// Assess returns the lock's health. That is the result of rules.Assess, unless one of this package's checks has found a
-// fault and replaced it.
+// Assess returns the lock's health, which Read has computed with rules.Assess. A check of this package may have changed
+// it to NeedsAttention since, for a fault that those rules cannot see.
 func (r *Report) Assess(lock cluster.Lock) rules.Assessment { return r.assessments[lock.String()] }
 
 // FindingForLock returns the finding that explains the lock's assessment, or nil.

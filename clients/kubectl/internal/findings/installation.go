@@ -17,7 +17,8 @@ const (
 	installChartAdvice   = "Install or upgrade the whole chart; see docs/install.md"
 )
 
-// installation has the objects that the Helm chart has installed. Each error field says why some could not be read.
+// installation has the objects that the Helm chart has installed. Each error field says why the corresponding objects
+// could not be read.
 type installation struct {
 	operators          []cluster.Deployment
 	webhooks           []cluster.WebhookConfiguration

@@ -63,8 +63,8 @@ func (r *Report) checkPod(pod cluster.Pod, name string) *Finding {
 	return f
 }
 
-// isFailingBecauseLockNotReady reports whether a pod fails only because this lock is not Ready. No sidecar can start
-// without the lock's Secret.
+// isFailingBecauseLockNotReady reports whether this lock is not Ready, and the pod shows a symptom of that: its sidecar
+// reports NoQuorum, or is still waiting to start. No sidecar can start without the lock's Secret.
 func isFailingBecauseLockNotReady(lock cluster.Lock, pod cluster.Pod) bool {
 	state := pod.SidecarStatus().State
 	return lock.Condition("Ready").Status != cluster.True && (pod.LockCondition(lock.Metadata.Name).Reason == cluster.NoQuorum || state.Waiting != nil && !state.CannotStart())
@@ -75,8 +75,8 @@ func (r *Report) addPodFinding(severity Severity, pod cluster.Pod, message, next
 	return r.addOrMerge(severity, findingKey{SubjectPods, pod.Metadata.Namespace, pod.Workload().Name, message}, next).addObject("pod", pod.Metadata)
 }
 
-// checkSidecarImages reports the sidecars whose image differs from this one. That is only a remark, because several
-// versions may run side by side.
+// checkSidecarImages reports the sidecars whose image differs from the given one, which new pods get. That is only a
+// remark, because several versions may run side by side.
 func (r *Report) checkSidecarImages(image string) {
 	var outdated []string
 	all := 0

@@ -22,7 +22,8 @@ import (
 )
 
 const (
-	// sidecarRequestTimeout limits the request to one pod. It need not cover a login, which earlier requests have done.
+	// sidecarRequestTimeout limits the request to one pod's sidecar. It need not allow for an interactive login to the
+	// cluster, because that has happened during earlier requests.
 	sidecarRequestTimeout = 15 * time.Second
 	maxResponseBytes      = 64 << 20
 )

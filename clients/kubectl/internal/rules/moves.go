@@ -5,7 +5,8 @@ import (
 	"time"
 )
 
-// shardMoveGroupingWindow is the most by which the timestamps of terms may differ to be grouped into one ShardMove.
+// shardMoveGroupingWindow is the maximum difference between the start times, and between the end times, of terms that
+// are grouped into one ShardMove.
 const shardMoveGroupingWindow = 2 * time.Second
 
 // A ShardMove groups the terms of the shards that one pod acquired together, and lost together for the same reason. It

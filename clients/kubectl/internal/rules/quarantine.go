@@ -6,8 +6,8 @@ import (
 	"holdfast.dev/kubectl-holdfast/internal/cluster"
 )
 
-// longQuarantineThreshold is the longest quarantine of a restarted Redis node, during which it grants no locks, that
-// causes no warning.
+// longQuarantineThreshold is the quarantine duration above which the plugin warns. The quarantine is the time for which
+// a restarted Redis node grants no locks.
 const longQuarantineThreshold = 30 * time.Second
 
 // ExplainLongQuarantine returns a warning and advice if this lock's long leases cause a long quarantine. That is the

@@ -88,8 +88,8 @@ func termsFromEvents(lock cluster.Lock, events []cluster.ObjectEvent) []cluster.
 	return terms
 }
 
-// inferTermEnd estimates when a past term ended, from the times of Released Events or else from the Held condition. It
-// returns nil if the start of the next term is the only evidence.
+// inferTermEnd estimates when a past term ended, from the times of Released Events. Without a matching Event, it
+// returns nil if a later term has the same slot, and otherwise falls back on the Held condition or the term's start.
 func inferTermEnd(lock cluster.Lock, term cluster.Term, later []cluster.Term, releases []time.Time) *time.Time {
 	next := slices.IndexFunc(later, func(other cluster.Term) bool { return other.SlotNumber() == term.SlotNumber() })
 	slices.SortFunc(releases, time.Time.Compare)

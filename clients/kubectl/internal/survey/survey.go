@@ -239,7 +239,8 @@ func (s *Survey) Warnings() []string {
 	return warnings
 }
 
-// PrintWarnings prints the Warnings. Commands call it before any other output.
+// PrintWarnings prints the messages that say why the survey may be stale or incomplete. Call it before any other
+// output.
 func (s *Survey) PrintWarnings(out io.Writer) {
 	for _, warning := range s.Warnings() {
 		text.PrintLinef(out, "!! %s", warning)

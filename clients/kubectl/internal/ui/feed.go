@@ -161,8 +161,8 @@ func (f *snapshotSource) pollLease(ctx context.Context) {
 	f.update(func() { f.operatorDownSince = awaySince })
 }
 
-// snapshot diagnoses the cached locks. With waitForFirstPoll, the result has no locks until the first poll has
-// finished.
+// snapshot returns what the page renders now, by diagnosing the cached locks. With waitForFirstPoll, the result has no
+// locks until node sets, Events and the operator's Lease have been polled once.
 func (f *snapshotSource) snapshot(waitForFirstPoll bool) snapshot {
 	f.mutex.Lock()
 	defer f.mutex.Unlock()

@@ -31,7 +31,8 @@ const (
 var (
 	isLocalHost = regexp.MustCompile(`(?i)^(localhost|127\.0\.0\.1)(:\d+)?$`).MatchString
 	isNamespace = regexp.MustCompile(`^[a-z0-9]([-a-z0-9]*[a-z0-9])?$`).MatchString
-	// contentTypes replaces package mime, which consults the system. Some Windows installations map .js to text/plain.
+	// contentTypes maps file extensions to MIME types. Package mime is not used, because it consults the system, and
+	// some Windows installations map .js to text/plain.
 	contentTypes = map[string]string{".html": "text/html", ".css": "text/css", ".js": "text/javascript", ".svg": "image/svg+xml"}
 )
 

@@ -35,7 +35,8 @@ const (
 	maxRetryDelay = 15 * time.Second
 )
 
-// getStreamFunc is the signature of cluster.API.GetStream.
+// A getStreamFunc sends a GET request for an API server path with an optional query, and returns the streaming
+// response. cluster.API.GetStream implements it.
 type getStreamFunc func(ctx context.Context, target string) (*http.Response, error)
 
 // apiClient sends list and watch requests, and estimates the API server's clock from the responses' Date header.

@@ -41,8 +41,8 @@ const (
 	// actionReplacePod deletes a pod whose application has not started, so that its controller creates one with the new
 	// sidecar.
 	actionReplacePod
-	// actionAwaitSidecar waits for a sidecar that already has the image but does not work yet, as after a killed
-	// upgrade.
+	// actionAwaitSidecar waits for a sidecar that already has the target image but does not work yet, as when an
+	// earlier run of the upgrade command was killed.
 	actionAwaitSidecar
 	actionSkip
 )
@@ -90,8 +90,8 @@ type plannedPod struct {
 	holdsLock, campaignsForLock map[string]bool
 }
 
-// plan returns the ordered steps for those pods of a group for which isDue is true. The other pods can still be
-// successors in hand-overs.
+// plan returns the ordered upgrade steps for a group of pods. A pod gets a step if isDue is true for it, and its
+// sidecar lacks the target image or is failing. The other pods can still be successors in hand-overs.
 func (r planner) plan(pods []cluster.Pod, locks []cluster.Lock, isDue func(cluster.Pod) bool) []step {
 	var members, due []*plannedPod
 	for _, pod := range pods {
