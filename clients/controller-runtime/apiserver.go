@@ -33,12 +33,12 @@ const (
 	// well within this time.
 	reelectionWindowSeconds = 10
 
-	// maxInformerBackoffSeconds limits how long a standby waits for its informers to reconnect after an outage. An
-	// informer normally backs off for up to twice the length of the outage, but watchRetryTransport retries its watch
-	// as soon as the outage ends.
-	maxInformerBackoffSeconds = 10
+	// maxInformerReconnectWaitSeconds limits how long a standby waits for its informers to reconnect after an outage.
+	// An informer normally backs off for up to twice the length of the outage, but watchRetryTransport retries its
+	// watch as soon as the outage ends.
+	maxInformerReconnectWaitSeconds = 10
 
-	errorLogPeriodSeconds = 30
+	minErrorLogIntervalSeconds = 30
 )
 
 const maxProbeURLs = 3
@@ -57,7 +57,7 @@ type apiServerMonitor struct {
 	// timeUnit is one second, except in tests.
 	timeUnit time.Duration
 
-	initialOutageTimeout, maxInformerBackoff time.Duration
+	initialOutageTimeout, maxInformerReconnectWait time.Duration
 
 	// These fields need no mutex, because only one of awaitUsable, awaitCampaignAllowed and
 	// awaitOutageRequiringResignation runs at a time.
@@ -136,7 +136,7 @@ func (a *apiServerMonitor) checkUsable(ctx context.Context) bool {
 	switch {
 	case ctx.Err() != nil:
 	case err == nil && !a.downSince.IsZero():
-		backOff := min(2*time.Since(a.downSince), a.maxInformerBackoff)
+		backOff := min(2*time.Since(a.downSince), a.maxInformerReconnectWait)
 		a.downSince, a.cachesFreshAt = time.Time{}, time.Now().Add(backOff)
 		a.errorLoggedAt = time.Time{}
 		close(a.outageEnded)
@@ -144,7 +144,7 @@ func (a *apiServerMonitor) checkUsable(ctx context.Context) bool {
 	case err != nil && a.downSince.IsZero():
 		a.downSince, a.outageEnded = time.Now(), make(chan struct{})
 	}
-	if err != nil && ctx.Err() == nil && time.Since(a.errorLoggedAt) > errorLogPeriodSeconds*a.timeUnit {
+	if err != nil && ctx.Err() == nil && time.Since(a.errorLoggedAt) > minErrorLogIntervalSeconds*a.timeUnit {
 		a.errorLoggedAt = time.Now()
 		a.log.Error(err, "This pod cannot use the API server, so it does not campaign; a leader stays until another pod can take over")
 	}

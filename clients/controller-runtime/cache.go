@@ -29,16 +29,16 @@ func (c termCache) IndexField(ctx context.Context, kind client.Object, field str
 }
 
 func (c termCache) GetInformer(ctx context.Context, kind client.Object, options ...cache.InformerGetOption) (cache.Informer, error) {
-	return c.scopeHandlersToTerm(c.Cache.GetInformer(ctx, kind, options...))
+	return c.removeHandlersAtTermEnd(c.Cache.GetInformer(ctx, kind, options...))
 }
 
 func (c termCache) GetInformerForKind(ctx context.Context, kind schema.GroupVersionKind, options ...cache.InformerGetOption) (cache.Informer, error) {
-	return c.scopeHandlersToTerm(c.Cache.GetInformerForKind(ctx, kind, options...))
+	return c.removeHandlersAtTermEnd(c.Cache.GetInformerForKind(ctx, kind, options...))
 }
 
-// scopeHandlersToTerm wraps an informer so that its event handlers are removed when the term ends. Controllers never
-// remove their handlers themselves.
-func (c termCache) scopeHandlersToTerm(informer cache.Informer, err error) (cache.Informer, error) {
+// removeHandlersAtTermEnd wraps an informer so that its event handlers are removed when the term ends. Controllers
+// never remove their handlers themselves.
+func (c termCache) removeHandlersAtTermEnd(informer cache.Informer, err error) (cache.Informer, error) {
 	if err != nil {
 		return nil, err
 	}

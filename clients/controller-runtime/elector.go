@@ -15,9 +15,9 @@ const (
 	// this much validity left, the process exits.
 	exitMarginBeforeExpiry = 100 * time.Millisecond
 
-	// overrunGracePeriod is how long the work gets to stop if the validity has already expired. That happens after a
-	// process pause, when the work had no chance to notice in time.
-	overrunGracePeriod = time.Second
+	// stopTimeoutAfterValidityExpired is how long the work gets to stop if the validity has already expired. That
+	// happens after a process pause, when the work had no chance to notice in time.
+	stopTimeoutAfterValidityExpired = time.Second
 )
 
 // An elector runs the leader election for Lead, one term at a time.
@@ -90,14 +90,14 @@ func (e elector) campaign(processCtx, ctx context.Context, t *termManager, stopR
 
 // leadUntilTermEnds starts the leader-only runnables, and stops all runnables when ctx is cancelled. It exits the
 // process if they do not stop before the validity expires.
-func (e elector) leadUntilTermEnds(ctx context.Context, t *termManager, lease holdfast.Lease, stopWatches func()) {
+func (e elector) leadUntilTermEnds(ctx context.Context, t *termManager, lease holdfast.Lease, stopStandbyRunnables func()) {
 	log := e.log.WithValues("fencingToken", lease.FencingToken())
 	log.Info("Started leading")
 	logIfMultipleHolders(log, lease)
 	t.leadingPhase.begin(context.WithValue(ctx, leaseContextKey{}, lease))
 	<-ctx.Done()
 	log.Info("Stopping leading", "reason", context.Cause(ctx).Error())
-	stopWatches()
+	stopStandbyRunnables()
 	if !awaitStopWithinValidity(t.stop(), lease) {
 		log.Error(nil, "Exiting, because a controller or runnable still works at the end of the lease; make it return when its context ends")
 		e.exit(1)
@@ -109,7 +109,7 @@ func (e elector) leadUntilTermEnds(ctx context.Context, t *termManager, lease ho
 func awaitStopWithinValidity(stopped <-chan struct{}, lease holdfast.Lease) bool {
 	timeout := lease.ValidFor() - exitMarginBeforeExpiry
 	if timeout <= 0 {
-		timeout = overrunGracePeriod
+		timeout = stopTimeoutAfterValidityExpired
 	}
 	for ; timeout > 0; timeout = lease.ValidFor() - exitMarginBeforeExpiry {
 		select {

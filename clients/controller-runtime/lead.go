@@ -44,7 +44,7 @@ func lead(mgr manager.Manager, client *holdfast.Client, lock string, setup func(
 	}
 	api := &apiServerMonitor{
 		httpClient: mgr.GetHTTPClient(), serverURL: server, client: client, lock: lock, log: log, timeUnit: timeUnit,
-		initialOutageTimeout: initialOutageTimeoutSeconds * timeUnit, outageTimeout: initialOutageTimeoutSeconds * timeUnit, maxInformerBackoff: maxInformerBackoffSeconds * timeUnit,
+		initialOutageTimeout: initialOutageTimeoutSeconds * timeUnit, outageTimeout: initialOutageTimeoutSeconds * timeUnit, maxInformerReconnectWait: maxInformerReconnectWaitSeconds * timeUnit,
 	}
 	// A successful watch proves that the controller may read that kind, so use it to probe the API server.
 	installWatchRetryTransport(api.httpClient, api, func(watch url.URL) { api.addProbeURL(probeURLForWatch(watch)) })

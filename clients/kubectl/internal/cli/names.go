@@ -115,9 +115,9 @@ type LabelSelector struct{ labels.Selector }
 
 // AddSelectorFlag adds the -l flag to a command. pluralNoun names the selected objects in the help text, such as
 // "locks".
-func AddSelectorFlag(command *cobra.Command, what string) *LabelSelector {
+func AddSelectorFlag(command *cobra.Command, pluralNoun string) *LabelSelector {
 	s := &LabelSelector{labels.Everything()}
-	command.Flags().FuncP("selector", "l", "Only the "+what+" whose labels match this `selector`", func(input string) (err error) {
+	command.Flags().FuncP("selector", "l", "Only the "+pluralNoun+" whose labels match this `selector`", func(input string) (err error) {
 		s.Selector, err = labels.Parse(input)
 		return err
 	})

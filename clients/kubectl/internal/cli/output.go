@@ -32,8 +32,8 @@ type OutputFlags struct {
 }
 
 // AddOutputFlags adds the output flags to a command, and sets its PreRunE to validate them.
-func (s *Session) AddOutputFlags(command *cobra.Command, list, name string) *OutputFlags {
-	o := &OutputFlags{session: s, templates: genericclioptions.NewKubeTemplatePrintFlags(), listField: list, nameTemplate: name}
+func (s *Session) AddOutputFlags(command *cobra.Command, listField, nameTemplate string) *OutputFlags {
+	o := &OutputFlags{session: s, templates: genericclioptions.NewKubeTemplatePrintFlags(), listField: listField, nameTemplate: nameTemplate}
 	formats := append([]string{"json", "yaml", "name", "wide", "custom-columns"}, o.templates.AllowedFormats()...)
 	command.Flags().StringVarP(&o.format, "output", "o", "", "One of "+strings.Join(formats, ", "))
 	command.Flags().BoolVar(&o.NoHeaders, "no-headers", false, "Print only the rows of custom columns, or of the list of locks")

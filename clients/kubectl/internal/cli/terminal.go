@@ -36,7 +36,7 @@ var (
 )
 
 // insertConnectionFlags inserts flags into each kubectl command in a text, including those in the operator's messages.
-func insertConnectionFlags(text, options string) string {
+func insertConnectionFlags(text, flags string) string {
 	return kubectlCommandPattern.ReplaceAllStringFunc(text, func(start string) string {
 		parts := kubectlCommandPattern.FindStringSubmatch(start)
 		// Leave two kinds of command unchanged. One with --context targets another cluster, and "kubectl debug" appears
@@ -44,7 +44,7 @@ func insertConnectionFlags(text, options string) string {
 		if parts[2] == "--context" || parts[2] == "debug" {
 			return start
 		}
-		return parts[1] + options + " " + parts[2]
+		return parts[1] + flags + " " + parts[2]
 	})
 }
 

@@ -46,7 +46,7 @@ func (a API) KubeletVersions() (map[string]string, error) {
 			NodeInfo struct{ KubeletVersion string }
 		}
 	}
-	nodes, err := list[kubernetesNode](a, coreAPIPath, clusterWide, "nodes", listOptions{})
+	nodes, err := list[kubernetesNode](a, coreAPIPath, clusterWideScope, "nodes", listOptions{})
 	if err != nil {
 		return nil, err
 	}

@@ -37,8 +37,8 @@ type Scope struct {
 	All       bool
 }
 
-// clusterWide selects all namespaces. It is also used for cluster-scoped resources, such as nodes.
-var clusterWide = Scope{All: true}
+// clusterWideScope selects all namespaces. It is also used for cluster-scoped resources, such as nodes.
+var clusterWideScope = Scope{All: true}
 
 // KubectlFlag returns the flag that selects this scope: -A, or -n with the namespace.
 func (s Scope) KubectlFlag() string {

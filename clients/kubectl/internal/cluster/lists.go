@@ -12,7 +12,7 @@ const (
 	LockKind = "DistributedLock"
 	// DefaultOperatorNamespace is where the manual installs the operator. Users may choose another namespace.
 	DefaultOperatorNamespace = "holdfast-system"
-	chartSelector            = "app.kubernetes.io/name=holdfast"
+	helmChartLabelSelector   = "app.kubernetes.io/name=holdfast"
 )
 
 // Lease is the Kubernetes Lease with which the operator's replicas elect their leader.
@@ -35,7 +35,7 @@ type WebhookConfiguration struct {
 // listOperatorObjects lists objects of the operator in all namespaces. If RBAC denies that, it tries the default
 // operator namespace. If that has none, it returns the denial, because the operator may be installed elsewhere.
 func listOperatorObjects[T any](a API, group, resource string, options listOptions) ([]T, error) {
-	all, err := list[T](a, group, clusterWide, resource, options)
+	all, err := list[T](a, group, clusterWideScope, resource, options)
 	if IsRBACDenied(err) {
 		if usual, _ := list[T](a, group, Scope{Namespace: DefaultOperatorNamespace}, resource, options); len(usual) > 0 {
 			return usual, nil
@@ -89,7 +89,7 @@ func (a API) OperatorLeases() ([]Lease, error) {
 
 // Webhooks lists the MutatingWebhookConfigurations that the Helm chart has installed.
 func (a API) Webhooks() ([]WebhookConfiguration, error) {
-	return list[WebhookConfiguration](a, "apis/admissionregistration.k8s.io/v1", clusterWide, "mutatingwebhookconfigurations", listOptions{labels: chartSelector})
+	return list[WebhookConfiguration](a, "apis/admissionregistration.k8s.io/v1", clusterWideScope, "mutatingwebhookconfigurations", listOptions{labels: helmChartLabelSelector})
 }
 
 // EventsOf lists the Events of a lock.
@@ -107,7 +107,7 @@ func (a API) WarningEvents(scope Scope) ([]ObjectEvent, error) {
 func (a API) Namespaces() []string { return a.listClusterScopedNames("namespaces", "") }
 
 func (a API) listClusterScopedNames(resource, fields string) (names []string) {
-	objects, _ := list[struct{ Metadata Metadata }](a, coreAPIPath, clusterWide, resource, listOptions{fields: fields, onlyMetadata: true})
+	objects, _ := list[struct{ Metadata Metadata }](a, coreAPIPath, clusterWideScope, resource, listOptions{fields: fields, onlyMetadata: true})
 	for _, object := range objects {
 		names = append(names, object.Metadata.Name)
 	}
@@ -116,7 +116,7 @@ func (a API) listClusterScopedNames(resource, fields string) (names []string) {
 
 // IsNamespaceMissing reports whether the API server confirms that a namespace does not exist.
 func (a API) IsNamespaceMissing(name string) (bool, error) {
-	_, err := doRequest[any](a, a.newRequest(http.MethodGet, coreAPIPath, clusterWide, "namespaces").Name(name))
+	_, err := doRequest[any](a, a.newRequest(http.MethodGet, coreAPIPath, clusterWideScope, "namespaces").Name(name))
 	if isObjectNotFound(err, "namespaces", name) {
 		return true, nil
 	}

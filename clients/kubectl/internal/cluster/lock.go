@@ -129,8 +129,8 @@ func (l Lock) RedisContradictsSidecarReport(pod string) bool {
 	return l.Condition("Degraded").Reason == PodNotReporting && slices.Contains(l.degradedPods(), pod)
 }
 
-// FaultOfHolder returns what the Degraded condition says is wrong with this holder, or "".
-func (l Lock) FaultOfHolder(pod string) string {
+// DegradedMessageForHolder returns what the Degraded condition says is wrong with this holder, or "".
+func (l Lock) DegradedMessageForHolder(pod string) string {
 	degraded := l.Condition("Degraded")
 	if !slices.Contains(holderFaultReasons, degraded.Reason) || !slices.Contains(l.degradedPods(), pod) {
 		return ""

@@ -34,7 +34,7 @@ func TestDegradedNamesAPodInItsFieldOrElseInAReleasedMessage(t *testing.T) {
 		lock := decode[Lock](t, fmt.Sprintf(
 			`{"status": {"conditions": [{"type": "Degraded", "status": "True", "reason": %q, "message": %q}], "degradedPods": %s}}`,
 			example.reason, example.message, example.pods))
-		if contradicts, fault := lock.RedisContradictsSidecarReport("b"), lock.FaultOfHolder("b"); contradicts != example.contradicts || fault != example.fault {
+		if contradicts, fault := lock.RedisContradictsSidecarReport("b"), lock.DegradedMessageForHolder("b"); contradicts != example.contradicts || fault != example.fault {
 			t.Errorf("%+v: got %t and %q", example, contradicts, fault)
 		}
 	}

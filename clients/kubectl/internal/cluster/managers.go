@@ -9,9 +9,9 @@ import (
 const (
 	// fieldManager is the Kubernetes field manager that owns the fields that the plugin writes. It must not start with
 	// "kubectl", because Flux removes the fields of all such managers in each reconciliation.
-	fieldManager          = "holdfast-plugin"
-	fluxManager           = "kustomize-controller"
-	lastAppliedAnnotation = "kubectl.kubernetes.io/last-applied-configuration"
+	fieldManager              = "holdfast-plugin"
+	fluxKustomizeFieldManager = "kustomize-controller"
+	lastAppliedAnnotation     = "kubectl.kubernetes.io/last-applied-configuration"
 )
 
 // ManagedFields is an entry of metadata.managedFields, reduced to the lock fields that the plugin writes.
@@ -36,7 +36,7 @@ func (m ManagedFields) ownsHandOver() bool { return m.FieldsV1.Metadata.Annotati
 // one-off change, such as one by kubectl edit.
 func (m ManagedFields) deployTool() string {
 	switch {
-	case m.Manager == fluxManager || m.Manager == "helm-controller":
+	case m.Manager == fluxKustomizeFieldManager || m.Manager == "helm-controller":
 		return "Flux"
 	case strings.HasPrefix(m.Manager, "argocd"):
 		return "Argo CD"
@@ -63,7 +63,7 @@ func (l Lock) patchFieldManager() string {
 // ToolRevertingSuspend names the deployment tool, such as Flux or Helm, whose next apply would revert this value of
 // spec.suspend, because its manifest has the opposite value. It returns "" if there is none.
 func (l Lock) ToolRevertingSuspend(suspend bool) string {
-	if tool := l.findDeployTool(ManagedFields.ownsSuspend); tool != "" && l.Spec.Suspend != suspend {
+	if tool := l.deployToolOfFirstMatchingManager(ManagedFields.ownsSuspend); tool != "" && l.Spec.Suspend != suspend {
 		return tool
 	} else if applied := l.lastApplied().Spec.Suspend; applied != nil && *applied != suspend {
 		return l.clientSideApplyTool()
@@ -74,7 +74,7 @@ func (l Lock) ToolRevertingSuspend(suspend bool) string {
 // ToolRevertingHandOver names the deployment tool whose manifest sets the annotation holdfast.dev/hand-over, and so
 // would overwrite a request. It returns "" if there is none.
 func (l Lock) ToolRevertingHandOver() string {
-	if tool := l.findDeployTool(ManagedFields.ownsHandOver); tool != "" {
+	if tool := l.deployToolOfFirstMatchingManager(ManagedFields.ownsHandOver); tool != "" {
 		return tool
 	} else if l.lastApplied().Metadata.Annotations[HandOverAnnotation] != "" {
 		return l.clientSideApplyTool()
@@ -82,7 +82,7 @@ func (l Lock) ToolRevertingHandOver() string {
 	return ""
 }
 
-func (l Lock) findDeployTool(matches func(ManagedFields) bool) string {
+func (l Lock) deployToolOfFirstMatchingManager(matches func(ManagedFields) bool) string {
 	for _, entry := range l.Metadata.ManagedFields {
 		if matches(entry) && entry.deployTool() != "" {
 			return entry.deployTool()
@@ -93,7 +93,7 @@ func (l Lock) findDeployTool(matches func(ManagedFields) bool) string {
 
 // clientSideApplyTool names the tool that wrote the last-applied-configuration annotation: Argo CD or kubectl.
 func (l Lock) clientSideApplyTool() string {
-	if tool := l.findDeployTool(func(m ManagedFields) bool { return strings.HasPrefix(m.Manager, "argocd") }); tool != "" {
+	if tool := l.deployToolOfFirstMatchingManager(func(m ManagedFields) bool { return strings.HasPrefix(m.Manager, "argocd") }); tool != "" {
 		return tool
 	}
 	return "kubectl"
@@ -118,6 +118,6 @@ func (l Lock) lastApplied() (manifest lastAppliedManifest) {
 func (l Lock) fluxWouldEndPause() bool {
 	entries := l.Metadata.ManagedFields
 	return l.Spec.Suspend &&
-		slices.ContainsFunc(entries, func(m ManagedFields) bool { return m.Manager == fluxManager }) &&
+		slices.ContainsFunc(entries, func(m ManagedFields) bool { return m.Manager == fluxKustomizeFieldManager }) &&
 		!slices.ContainsFunc(entries, func(m ManagedFields) bool { return m.ownsSuspend() && !strings.HasPrefix(m.Manager, "kubectl") })
 }

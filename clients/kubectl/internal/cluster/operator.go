@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-const operatorPodSelector = chartSelector + ",app.kubernetes.io/component=operator"
+const operatorPodSelector = helmChartLabelSelector + ",app.kubernetes.io/component=operator"
 
 // Deployment has the fields that the plugin reads of the operator's Deployment, or of one of its ReplicaSets.
 type Deployment struct {
@@ -96,9 +96,9 @@ func joinUserDefinedEntries(entries map[string]string) string {
 	return strings.Join(lines, "\n")
 }
 
-// PendingHelmValues returns the sorted names of the Helm values that have not yet reached all pods of these
+// HelmValuesNotYetRolledOut returns the sorted names of the Helm values that have not yet reached all pods of these
 // ReplicaSets.
-func (d Deployment) PendingHelmValues(replicaSets []Deployment) (names []string) {
+func (d Deployment) HelmValuesNotYetRolledOut(replicaSets []Deployment) (names []string) {
 	wanted := d.Spec.Template.helmValueFingerprints()
 	for _, set := range replicaSets {
 		running := set.Spec.Template.helmValueFingerprints()

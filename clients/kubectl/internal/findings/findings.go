@@ -74,15 +74,15 @@ type Report struct {
 	RejectedWorkloads []RejectedWorkload
 
 	// In the keys of these maps, an object is identified by namespace/name.
-	locksByName      map[string]cluster.Lock
-	assessments      map[string]rules.Assessment
-	findingByNodeSet map[string]*Finding
-	findingByLock    map[string]*Finding
-	findingByPodLock map[podLockKey]*Finding
-	findingByKey     map[findingKey]*Finding
+	locksByName         map[string]cluster.Lock
+	assessments         map[string]rules.Assessment
+	findingByNodeSet    map[string]*Finding
+	findingByLock       map[string]*Finding
+	findingByPodAndLock map[podAndLockKey]*Finding
+	findingByKey        map[findingKey]*Finding
 }
 
-type podLockKey struct{ pod, lock string }
+type podAndLockKey struct{ pod, lock string }
 
 // A findingKey identifies a root cause. Objects with the same key share one finding.
 type findingKey struct{ subject, namespace, source, message string }
@@ -92,7 +92,7 @@ type findingKey struct{ subject, namespace, source, message string }
 func Read(api cluster.API, clock survey.Clock, scope cluster.Scope, pods survey.Resource, webhookTimeout time.Duration) (*Report, error) {
 	r := &Report{
 		locksByName: map[string]cluster.Lock{}, assessments: map[string]rules.Assessment{}, findingByNodeSet: map[string]*Finding{},
-		findingByLock: map[string]*Finding{}, findingByPodLock: map[podLockKey]*Finding{}, findingByKey: map[findingKey]*Finding{},
+		findingByLock: map[string]*Finding{}, findingByPodAndLock: map[podAndLockKey]*Finding{}, findingByKey: map[findingKey]*Finding{},
 	}
 	var installed installation
 	var warnings []warningEvent
@@ -144,7 +144,7 @@ func (r *Report) FindingForLock(lock cluster.Lock) *Finding { return r.findingBy
 
 // FindingForPod returns the finding that explains a pod's fault with one of its locks, or nil.
 func (r *Report) FindingForPod(pod cluster.Pod, lock string) *Finding {
-	return r.findingByPodLock[podLockKey{pod.String(), lock}]
+	return r.findingByPodAndLock[podAndLockKey{pod.String(), lock}]
 }
 
 // RetainFindings removes the findings for which keep returns false.
@@ -169,11 +169,11 @@ func (r *Report) add(severity Severity, subject, message, next string) *Finding 
 }
 
 // addOrMerge adds a finding, or returns the existing one with the same key.
-func (r *Report) addOrMerge(severity Severity, c findingKey, next string) *Finding {
-	if r.findingByKey[c] == nil {
-		r.findingByKey[c] = r.add(severity, c.subject, c.message, next)
+func (r *Report) addOrMerge(severity Severity, key findingKey, next string) *Finding {
+	if r.findingByKey[key] == nil {
+		r.findingByKey[key] = r.add(severity, key.subject, key.message, next)
 	}
-	return r.findingByKey[c]
+	return r.findingByKey[key]
 }
 
 // reportIfUnreadable adds an Unknown finding that something could not be read, unless err is nil. It reports whether it

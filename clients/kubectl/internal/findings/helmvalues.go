@@ -51,13 +51,13 @@ func (r *Report) checkOperatorRollout(api cluster.API, operator cluster.Deployme
 	effect := "old replicas still run"
 	// Ignore the error: without the ReplicaSets, the finding only lacks the names of the pending values.
 	replicaSets, _ := api.OperatorReplicaSets(operator)
-	if pending := operator.PendingHelmValues(replicaSets); len(pending) > 0 {
+	if pending := operator.HelmValuesNotYetRolledOut(replicaSets); len(pending) > 0 {
 		effect = "these values of the chart are not in effect: " + strings.Join(pending, ", ")
 	}
 	pods, err := api.OperatorPods(operator)
 	kubectl := "kubectl -n " + operator.Metadata.Namespace
 	if obstacle := r.whyRolloutIsStuck(operator, pods); obstacle != "" {
-		r.add(Fault, "operator", "its rollout is stuck, so "+effect+"; "+obstacle, kubectl+" describe pods"+operatorSelectorFlag)
+		r.add(Fault, "operator", "its rollout is stuck, so "+effect+"; "+obstacle, kubectl+" describe pods"+operatorPodSelectorFlag)
 	} else if !r.reportIfUnreadable("operator", "the pods of its rollout", err) {
 		r.add(Remark, "operator", "its rollout is in progress, so "+effect, kubectl+" rollout status deployment "+operator.Metadata.Name)
 	}

@@ -12,9 +12,9 @@ import (
 )
 
 const (
-	injectionWebhookName = "inject.holdfast.dev"
-	operatorSelectorFlag = " -l app.kubernetes.io/component=operator"
-	installChartAdvice   = "Install or upgrade the whole chart; see docs/install.md"
+	injectionWebhookName        = "inject.holdfast.dev"
+	operatorPodSelectorFlag     = " -l app.kubernetes.io/component=operator"
+	installOrUpgradeChartAdvice = "Install or upgrade the whole chart; see docs/install.md"
 )
 
 // installation has the objects that the Helm chart has installed. Each error field says why the corresponding objects
@@ -40,7 +40,7 @@ func readInstallation(api cluster.API) (i installation) {
 func (r *Report) checkInstallation(api cluster.API, i installation) (image string) {
 	switch {
 	case cluster.IsNotFound(r.NodeSetsErr):
-		r.add(Fault, "CRDs", "the cluster does not know RedisNodeSets", installChartAdvice)
+		r.add(Fault, "CRDs", "the cluster does not know RedisNodeSets", installOrUpgradeChartAdvice)
 	case r.reportIfUnreadable("CRDs", "their schema", i.schemaErr):
 	case !i.crdSupportsSuspend:
 		r.add(Remark, "CRDs", "they are older than this plugin, so locks cannot pause and keep no history", "See docs/upgrade.md")
@@ -67,7 +67,7 @@ func (r *Report) checkOperatorReplicas(i installation) (mayRun bool) {
 	if r.reportIfUnreadable("operator", "its Deployment", i.operatorsErr) {
 		return true
 	} else if len(i.operators) == 0 {
-		r.add(Fault, "operator", "it has no Deployment"+effect, installChartAdvice)
+		r.add(Fault, "operator", "it has no Deployment"+effect, installOrUpgradeChartAdvice)
 	}
 	for _, operator := range i.operators {
 		wanted, ready, kubectl := operator.Spec.Replicas, operator.Status.ReadyReplicas, "kubectl -n "+operator.Metadata.Namespace
@@ -76,9 +76,9 @@ func (r *Report) checkOperatorReplicas(i installation) (mayRun bool) {
 		case wanted == 0:
 			r.add(Fault, "operator", "it is scaled to zero"+effect, kubectl+" scale deployment "+operator.Metadata.Name+" --replicas=2")
 		case ready == 0:
-			r.add(Fault, "operator", count+effect, kubectl+" describe pods"+operatorSelectorFlag)
+			r.add(Fault, "operator", count+effect, kubectl+" describe pods"+operatorPodSelectorFlag)
 		case ready < wanted:
-			r.add(Fault, "operator", count, kubectl+" describe pods"+operatorSelectorFlag)
+			r.add(Fault, "operator", count, kubectl+" describe pods"+operatorPodSelectorFlag)
 		default:
 			r.add(OK, "operator", count, "")
 		}
@@ -88,12 +88,12 @@ func (r *Report) checkOperatorReplicas(i installation) (mayRun bool) {
 
 func (r *Report) checkOperatorLeader() {
 	if !r.reportIfUnreadable("operator", "its Lease", r.OperatorLeasesErr) && len(r.OperatorLeases) == 0 {
-		r.add(Fault, "operator", "there is no Lease holdfast-operator, so no replica has ever led", installChartAdvice)
+		r.add(Fault, "operator", "there is no Lease holdfast-operator, so no replica has ever led", installOrUpgradeChartAdvice)
 	}
 	for _, lease := range r.OperatorLeases {
 		if r.IsOperatorLeaseStale(lease) {
 			r.add(Fault, "operator", "no replica has led for "+rules.FormatElapsed(lease.Spec.RenewTime, r.Now)+", so the status of locks is old",
-				"kubectl -n "+lease.Metadata.Namespace+" logs"+operatorSelectorFlag)
+				"kubectl -n "+lease.Metadata.Namespace+" logs"+operatorPodSelectorFlag)
 		} else {
 			pod, _, _ := strings.Cut(lease.Spec.HolderIdentity, "_")
 			r.add(OK, "operator", pod+" leads", "")
@@ -118,7 +118,7 @@ func (r *Report) checkWebhookRegistration(i installation) bool {
 			}
 		}
 	}
-	r.add(Fault, "webhook", injectionWebhookName+" is not registered, so new pods get no sidecar", installChartAdvice)
+	r.add(Fault, "webhook", injectionWebhookName+" is not registered, so new pods get no sidecar", installOrUpgradeChartAdvice)
 	return false
 }
 

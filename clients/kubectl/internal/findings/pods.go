@@ -17,7 +17,7 @@ func (r *Report) checkPods() {
 		isHealthy := len(pod.LockNames()) > 0 && !pod.IsTerminatingOrFinished()
 		for _, name := range survey.DistinctLockNames(pod) {
 			if f := r.checkPod(pod, name); f != nil {
-				isHealthy, r.findingByPodLock[podLockKey{pod.String(), name}], f.affectedLocks[pod.Metadata.Namespace+"/"+name] = false, f, true
+				isHealthy, r.findingByPodAndLock[podAndLockKey{pod.String(), name}], f.affectedLocks[pod.Metadata.Namespace+"/"+name] = false, f, true
 			}
 		}
 		if len(pod.LockNames()) == 0 && pod.HasSidecar() && !pod.IsTerminatingOrFinished() {

@@ -18,9 +18,9 @@ import (
 	"holdfast.dev/kubectl-holdfast/internal/text"
 )
 
-// maxPodsToQuery limits how many sidecars are tried for one key. They all read the same Redis nodes, so one response is
-// enough.
-const maxPodsToQuery = 3
+// maxSidecarsToTryPerKey limits how many sidecars are tried for one key. They all read the same Redis nodes, so one
+// response is enough.
+const maxSidecarsToTryPerKey = 3
 
 // NewKeyCommand returns the command "kubectl holdfast key".
 func NewKeyCommand(session *cli.Session) *cobra.Command {
@@ -70,7 +70,7 @@ func (c keyCommands) runKey(ctx context.Context, arguments []string) error {
 	}
 	key := arguments[1]
 	var failures []string
-	for _, pod := range pods[:min(len(pods), maxPodsToQuery)] {
+	for _, pod := range pods[:min(len(pods), maxSidecarsToTryPerKey)] {
 		state, err := getFromSidecar[keyState](c.API, pod, "/v1/locks/"+lock.Metadata.Name+"/keys/"+url.PathEscape(key))
 		var statusErr sidecarStatusError
 		switch {

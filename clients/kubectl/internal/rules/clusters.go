@@ -49,10 +49,10 @@ func countRemoteStandbys(lock cluster.Lock) (sum int) {
 	return sum
 }
 
-// mayHaveUnrecordedRemoteTerms reports whether pods of another cluster may have held the lock between two recorded
-// terms, which makes the gap between them unknown. The operator sees remote terms only while it reaches the Redis
-// nodes, and their timestamps come from other clocks.
-func mayHaveUnrecordedRemoteTerms(lock cluster.Lock, before, next cluster.Term) bool {
+// mayHaveUnrecordedRemoteTermsBetween reports whether pods of another cluster may have held the lock between two
+// recorded terms, which makes the gap between them unknown. The operator sees remote terms only while it reaches the
+// Redis nodes, and their timestamps come from other clocks.
+func mayHaveUnrecordedRemoteTermsBetween(lock cluster.Lock, before, next cluster.Term) bool {
 	here := lock.Status.Cluster
 	return lock.IsMultiCluster() && before.EndReason != cluster.EndedSuspended && (before.Cluster != here || next.Cluster != here || before.EndReason == cluster.EndedLostQuorum)
 }

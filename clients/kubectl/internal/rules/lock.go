@@ -148,7 +148,7 @@ func (a lockAssessor) assessHeld() Assessment {
 	if fault, exists := a.findHolderFault(); exists {
 		return fault
 	}
-	result, holders := a.assessStandbys(), a.podsInState(PodHolding)
+	result, holders := a.assessFailoverCapacity(), a.podsInState(PodHolding)
 	if result.Group != Healthy || len(holders) == 0 {
 		return result
 	}
@@ -189,8 +189,9 @@ func allHaveCaveats(verdicts []PodVerdict) bool {
 	return len(verdicts) > 0 && !slices.ContainsFunc(verdicts, func(v PodVerdict) bool { return !v.HasCaveat })
 }
 
-// assessStandbys assesses a lock with healthy holders by whether other pods could take over or fill its free slots.
-func (a lockAssessor) assessStandbys() Assessment {
+// assessFailoverCapacity assesses a lock with healthy holders by whether other pods could take over or fill its free
+// slots.
+func (a lockAssessor) assessFailoverCapacity() Assessment {
 	_, isRemote := a.Lock.RemoteHolder()
 	broken, free := a.podsInState(PodBroken), a.Lock.Spec.Holders-len(a.podsInState(PodHolding))
 	switch {

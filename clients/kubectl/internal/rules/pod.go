@@ -44,9 +44,9 @@ const (
 )
 
 const (
-	noWorkerMessage = "all its workers have ended or are silent"
-	raiseCPUAdvice  = "set the annotation holdfast.dev/sidecar-cpu-request to 100m or more, and raise any CPU limit"
-	lacksCPUMessage = "its sidecar lacks CPU; " + raiseCPUAdvice
+	noWorkerMessage        = "all its workers have ended or are silent"
+	raiseSidecarCPUAdvice  = "set the annotation holdfast.dev/sidecar-cpu-request to 100m or more, and raise any CPU limit"
+	sidecarLacksCPUMessage = "its sidecar lacks CPU; " + raiseSidecarCPUAdvice
 )
 
 // PodVerdict is the diagnosis of one pod for one lock: its state, and the reason.
@@ -154,7 +154,7 @@ func (d podDiagnoser) diagnoseFromCondition() PodVerdict {
 	case report.Type == "" && d.now.Sub(d.pod.SidecarStatus().State.Running.StartedAt) < firstReportGracePeriod:
 		return PodVerdict{State: PodStarting, Why: "its sidecar has not reported yet"}
 	case report.Type == "":
-		return brokenVerdict("its sidecar does not report, and may not reach the API server; if it lacks CPU, "+raiseCPUAdvice, logs)
+		return brokenVerdict("its sidecar does not report, and may not reach the API server; if it lacks CPU, "+raiseSidecarCPUAdvice, logs)
 	case report.Reason == cluster.Superseded || d.lock.HasNewerRemoteHolder(d.pod.FencingToken(d.lock.Metadata.Name)):
 		return brokenVerdict("another pod has taken the lock, and its sidecar has not reported since", logs)
 	case report.Status == cluster.True && d.now.Sub(report.LastTransitionTime) < statusUpdateGracePeriod:
@@ -166,7 +166,7 @@ func (d podDiagnoser) diagnoseFromCondition() PodVerdict {
 		}
 		return PodVerdict{State: PodHolding, Why: why, NeedsAttention: true, NextStep: "kubectl holdfast check -n " + d.pod.Metadata.Namespace}
 	case d.pod.SidecarLacksCPU(d.lock.Metadata.Name):
-		return d.overrideIfAppContainerFails(brokenVerdict(lacksCPUMessage, logs))
+		return d.overrideIfAppContainerFails(brokenVerdict(sidecarLacksCPUMessage, logs))
 	case d.lock.IsSharded() && (report.Reason == cluster.Campaigning || report.Reason == cluster.NotHeld && cause != cluster.NotHeldStopping):
 		return d.diagnoseWithoutShard(report)
 	case (d.lock.Spec.Suspend || len(d.lock.RemoteClustersPausing()) > 0) && (report.Reason == cluster.Suspended || report.Reason == cluster.Campaigning):
@@ -201,13 +201,13 @@ func (d podDiagnoser) diagnoseHolder(since time.Time) PodVerdict {
 	}
 	fault, next := d.findFailingContainer()
 	if fault == "" && d.pod.SidecarLacksCPU(d.lock.Metadata.Name) {
-		fault, next = lacksCPUMessage, d.logsCommand(cluster.SidecarName)
+		fault, next = sidecarLacksCPUMessage, d.logsCommand(cluster.SidecarName)
 	}
 	lacksWorker := d.pod.LacksWorker(d.lock.Metadata.Name)
 	if fault == "" && lacksWorker {
 		fault, next = noWorkerMessage+", and no other pod takes over; read its log, then delete the pod", d.kubectlCommand("logs "+d.pod.Metadata.Name)
 	}
-	reported := d.lock.FaultOfHolder(d.pod.Metadata.Name)
+	reported := d.lock.DegradedMessageForHolder(d.pod.Metadata.Name)
 	if fault == "" && reported != "" {
 		fault, next = reported, d.describePodCommand()
 	}

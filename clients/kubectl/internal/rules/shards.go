@@ -83,15 +83,15 @@ func (a lockAssessor) shardSummary() *ShardSummary {
 	return &shards
 }
 
-// A shard is flapping if, within flappingWindow, it loses its owner more than maxOwnerChanges times (as in the Helm
-// chart's alert), or its owner crashes more than maxOwnerCrashes times.
+// A shard is flapping if, within flappingWindow, it loses its owner more than maxShardOwnerChangesPerWindow times (as
+// in the Helm chart's alert), or its owner crashes more than maxShardOwnerCrashesPerWindow times.
 //
 // The limit for crashes is lower, because each crash adds a history entry for every shard of the pod. The history is
-// short, so it may never contain maxOwnerChanges crashes of one shard.
+// short, so it may never contain maxShardOwnerChangesPerWindow crashes of one shard.
 const (
-	flappingWindow  = 10 * time.Minute
-	maxOwnerChanges = 5
-	maxOwnerCrashes = 2
+	flappingWindow                = 10 * time.Minute
+	maxShardOwnerChangesPerWindow = 5
+	maxShardOwnerCrashesPerWindow = 2
 )
 
 // flappingShards returns the shards that keep changing owner, and their number of changes. If several do, it returns
@@ -109,7 +109,7 @@ func (a lockAssessor) flappingShards() (shards []int, times int) {
 			}
 		}
 		switch {
-		case changes <= maxOwnerChanges && crashes <= maxOwnerCrashes:
+		case changes <= maxShardOwnerChangesPerWindow && crashes <= maxShardOwnerCrashesPerWindow:
 		case changes > times:
 			shards, times = []int{shard}, changes
 		case changes == times:
@@ -166,12 +166,12 @@ func (a lockAssessor) assessShards() Assessment {
 
 // assessShardsFromStatus assesses a sharded lock whose pods could not be read. If no shard has an owner, the lock
 // counts as idle, because it may simply have no pods.
-func (a lockAssessor) assessShardsFromStatus(free []int) Assessment {
+func (a lockAssessor) assessShardsFromStatus(unowned []int) Assessment {
 	switch {
 	case len(a.Lock.Holders()) == 0:
 		return Assessment{Group: Idle, Why: "its pods are unknown"}
-	case len(free) > 0 && a.now.Sub(a.Lock.UnheldSince()) >= a.failoverTimeout():
-		return Assessment{Group: NeedsAttention, Why: formatShardsWithHasOrHave(free) + " no owner; its pods are unknown", NextStep: a.describeLockCommand()}
+	case len(unowned) > 0 && a.now.Sub(a.Lock.UnheldSince()) >= a.failoverTimeout():
+		return Assessment{Group: NeedsAttention, Why: formatShardsWithHasOrHave(unowned) + " no owner; its pods are unknown", NextStep: a.describeLockCommand()}
 	}
 	return Assessment{Group: Healthy, Why: "its pods are unknown"}
 }
@@ -180,9 +180,9 @@ func (a lockAssessor) holdersAndStandbys() []PodVerdict {
 	return slices.Concat(a.podsInState(PodHolding), a.podsInState(PodStandby))
 }
 
-func (a lockAssessor) assessUnownedShards(free []int) Assessment {
-	lack, pollers := formatShardsWithHasOrHave(free)+" no owner", a.holdersAndStandbys()
-	if len(free) == a.Lock.ShardCount() {
+func (a lockAssessor) assessUnownedShards(unowned []int) Assessment {
+	lack, pollers := formatShardsWithHasOrHave(unowned)+" no owner", a.holdersAndStandbys()
+	if len(unowned) == a.Lock.ShardCount() {
 		lack = "no shard has an owner"
 	}
 	if len(pollers) == 0 {
@@ -200,7 +200,7 @@ func (a lockAssessor) assessUnownedShards(free []int) Assessment {
 		if len(a.Lock.Holders()) == 0 {
 			return Assessment{Group: Idle, Why: "pods are about to acquire its shards"}
 		}
-		return Assessment{Group: Healthy, Why: "pods are about to acquire " + FormatShards(free)}
+		return Assessment{Group: Healthy, Why: "pods are about to acquire " + FormatShards(unowned)}
 	}
 	// Running pods leave a shard unowned only if they decline more shards (the query parameter more=false), or are too
 	// slow. Nothing records that parameter, so the message names both causes.

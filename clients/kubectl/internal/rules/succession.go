@@ -110,7 +110,7 @@ func (s Succession) isBetterThanHolder(pod, holder cluster.Pod, cause HandOverCa
 	switch cause {
 	case CauseUnready:
 		return s.Lock.HasServiceOrReadinessGate() && !s.Lock.Spec.KeepIdleHolder && holder.Condition("ContainersReady").Status == cluster.False &&
-			!s.runsOnlyAsHolder(holder) && !s.runsOnlyAsHolder(pod)
+			!s.startsProgramOnlyAsHolder(holder) && !s.startsProgramOnlyAsHolder(pod)
 	case CauseCordon:
 		return s.isCordoned(holder) && !s.isCordoned(pod)
 	case CauseRollout:
@@ -122,9 +122,9 @@ func (s Succession) isBetterThanHolder(pod, holder cluster.Pod, cause HandOverCa
 	return false
 }
 
-// runsOnlyAsHolder reports whether the pod's program starts only when it holds the lock, which makes its readiness as a
-// standby meaningless.
-func (s Succession) runsOnlyAsHolder(pod cluster.Pod) bool {
+// startsProgramOnlyAsHolder reports whether the pod's program starts only when it holds the lock, which makes its
+// readiness as a standby meaningless.
+func (s Succession) startsProgramOnlyAsHolder(pod cluster.Pod) bool {
 	return pod.StartsOnlyWhenHoldingLocks() || pod.UsesHoldfastRun(s.Lock.Metadata.Name)
 }
 

@@ -44,7 +44,7 @@ func TermHistory(lock cluster.Lock, events []cluster.ObjectEvent) []TermWithGap 
 			// The end of the previous term was not recorded, so the gap is unknown: its pod may have crashed long
 			// before.
 			terms[index].Until = &known[i].Since
-		} else if exists && !mayHaveUnrecordedRemoteTerms(lock, terms[index].Term, next) {
+		} else if exists && !mayHaveUnrecordedRemoteTermsBetween(lock, terms[index].Term, next) {
 			gap := max(0, int64(next.Since.Sub(*terms[index].Until)/time.Second))
 			term.GapSeconds, term.AfterPause = &gap, terms[index].EndReason == cluster.EndedSuspended
 		}
@@ -90,12 +90,12 @@ func termsFromEvents(lock cluster.Lock, events []cluster.ObjectEvent) []cluster.
 
 // inferTermEnd estimates when a past term ended, from the times of Released Events. Without a matching Event, it
 // returns nil if a later term has the same slot, and otherwise falls back on the Held condition or the term's start.
-func inferTermEnd(lock cluster.Lock, term cluster.Term, later []cluster.Term, releases []time.Time) *time.Time {
-	next := slices.IndexFunc(later, func(other cluster.Term) bool { return other.SlotNumber() == term.SlotNumber() })
-	slices.SortFunc(releases, time.Time.Compare)
-	for _, release := range releases {
+func inferTermEnd(lock cluster.Lock, term cluster.Term, laterTerms []cluster.Term, releaseTimes []time.Time) *time.Time {
+	next := slices.IndexFunc(laterTerms, func(other cluster.Term) bool { return other.SlotNumber() == term.SlotNumber() })
+	slices.SortFunc(releaseTimes, time.Time.Compare)
+	for _, release := range releaseTimes {
 		// The next holder's own timestamp may be up to a second earlier than the Released Event.
-		if !release.Before(term.Since) && (next < 0 || !release.After(later[next].Since.Add(time.Second))) {
+		if !release.Before(term.Since) && (next < 0 || !release.After(laterTerms[next].Since.Add(time.Second))) {
 			return &release
 		}
 	}

@@ -51,11 +51,11 @@ takes one on another Kubernetes node. You need the right to patch pods.`,
 	})))
 	command.Args = cobra.MatchAll(selector.SelectorOrNamesArgs(true), cli.ArgCountBetween(0, 2))
 	command.RunE = session.WithConnection(func(ctx context.Context, operands []string) error {
-		locks, wanted := c.splitOperands(operands)
-		if c.from = cli.ParsePodName(c.from); c.toCluster != "" && (wanted != "" || c.from != "") {
+		locks, requestedSuccessor := c.splitOperands(operands)
+		if c.from = cli.ParsePodName(c.from); c.toCluster != "" && (requestedSuccessor != "" || c.from != "") {
 			return errors.New("with --to-cluster, any pod of that cluster takes the lock from its holder; leave out POD and --from")
 		}
-		return c.ForEachLock(ctx, selector, locks, func(ctx context.Context, input string) error { return c.run(ctx, input, wanted) })
+		return c.ForEachLock(ctx, selector, locks, func(ctx context.Context, input string) error { return c.run(ctx, input, requestedSuccessor) })
 	})
 	return command
 }
@@ -92,7 +92,7 @@ func (c *handOverCommand) podsOfLock(operands []string, keep func(rules.PodVerdi
 
 // run hands one lock over. It finds the holder from the pods' conditions instead of the lock's status, so that a
 // hand-over works while the operator is down.
-func (c *handOverCommand) run(ctx context.Context, input, wanted string) error {
+func (c *handOverCommand) run(ctx context.Context, input, requestedSuccessor string) error {
 	api, out := c.API, c.Out
 	s, lock, err := c.ReadLock(input, survey.PodsWithInjectLabel)
 	if err != nil {
@@ -113,7 +113,7 @@ func (c *handOverCommand) run(ctx context.Context, input, wanted string) error {
 	case len(lock.RemoteClustersPausing()) > 0:
 		return pausedRemotelyError(lock)
 	case c.toCluster != "":
-		return c.moveToCluster(ctx, api, s, lock, out)
+		return c.handOverToCluster(ctx, api, s, lock, out)
 	case len(holders) == 0 && isRemote:
 		return remoteHolderError(lock, remoteHolder)
 	case len(holders) == 0 && lock.Condition("Degraded").Reason == cluster.PodNotReporting:
@@ -122,8 +122,8 @@ func (c *handOverCommand) run(ctx context.Context, input, wanted string) error {
 		return fmt.Errorf("no pod of this cluster holds %s; see kubectl holdfast status %v", name, lock)
 	case len(holders) == 0:
 		return fmt.Errorf("nobody holds %s; see kubectl holdfast status %v", name, lock)
-	case slices.Contains(podNames(holders), wanted):
-		text.PrintLinef(out, "%s holds %s already.", wanted, name)
+	case slices.Contains(podNames(holders), requestedSuccessor):
+		text.PrintLinef(out, "%s holds %s already.", requestedSuccessor, name)
 		return nil
 	}
 	holder, err := c.selectHolder(lock, holders)
@@ -132,7 +132,7 @@ func (c *handOverCommand) run(ctx context.Context, input, wanted string) error {
 	}
 	candidates := slices.DeleteFunc(slices.Clone(pods), func(pod cluster.Pod) bool { return !rules.DiagnosePod(lock, pod, s.Now).CanTakeOver })
 	succession := rules.Succession{Lock: lock, Pods: pods, CordonedNodes: api.CordonedNodes(), OutdatedPods: api.OutdatedPods(pods)}
-	chosen, err := chooseSuccessor(s, succession, holder, candidates, wanted)
+	chosen, err := chooseSuccessor(s, succession, holder, candidates, requestedSuccessor)
 	if err != nil {
 		return err
 	}
@@ -163,7 +163,7 @@ func (c *handOverCommand) run(ctx context.Context, input, wanted string) error {
 	}
 	text.PrintLinef(out, "%s holds %s with token %s, after %s.", text.SanitizeLine(newHolder.pod), name, newHolder.token, rules.FormatElapsed(began, c.Clock.Now()))
 	c.awaitStatusUpdate(ctx, api, lock, holder)
-	if newPod := newHolder.pod; newPod != next && (wanted != "" || newPod == holder.Metadata.Name) {
+	if newPod := newHolder.pod; newPod != next && (requestedSuccessor != "" || newPod == holder.Metadata.Name) {
 		return fmt.Errorf("%s did not acquire the lock in time; run the command again, or see kubectl holdfast why pod/%[1]s -n %s", next, lock.Metadata.Namespace)
 	}
 	return nil
@@ -171,12 +171,12 @@ func (c *handOverCommand) run(ctx context.Context, input, wanted string) error {
 
 // awaitStatusUpdate waits briefly until the lock's status shows a new term. The operator must see the request
 // annotation before it is removed, because the history takes the term's end reason from it.
-func (c *handOverCommand) awaitStatusUpdate(ctx context.Context, api cluster.API, lock cluster.Lock, old cluster.Pod) {
+func (c *handOverCommand) awaitStatusUpdate(ctx context.Context, api cluster.API, lock cluster.Lock, oldHolder cluster.Pod) {
 	// Ignore a timeout: the hand-over has succeeded even if the operator is down.
 	_ = timeoutFlag{operatorResponseTimeout}.pollUntil(ctx, c.Clock, func() error {
 		current, err := rereadLock(api, lock)
-		term, holds := current.TermOf(old.Metadata.Name)
-		if err == nil && (len(current.Holders()) == 0 || holds && fmt.Sprint(term.FencingToken) == old.FencingToken(lock.Metadata.Name)) {
+		term, holds := current.TermOf(oldHolder.Metadata.Name)
+		if err == nil && (len(current.Holders()) == 0 || holds && fmt.Sprint(term.FencingToken) == oldHolder.FencingToken(lock.Metadata.Name)) {
 			return errors.New("the status is old")
 		}
 		return err
@@ -201,7 +201,7 @@ type holderAndToken struct{ pod, token string }
 
 // findNewHolder returns the pod that has acquired the lock since the request, or an error that says what is still
 // pending. It prefers the requested successor, because another slot may change its holder at the same time.
-func findNewHolder(api cluster.API, lock cluster.Lock, holder cluster.Pod, before []cluster.Pod, successor string) (holderAndToken, error) {
+func findNewHolder(api cluster.API, lock cluster.Lock, holder cluster.Pod, holdersBeforeRequest []cluster.Pod, successor string) (holderAndToken, error) {
 	pods, err := api.PodsWithInjectLabel(cluster.Scope{Namespace: lock.Metadata.Namespace}, "")
 	if err != nil {
 		return holderAndToken{}, err
@@ -223,7 +223,7 @@ func findNewHolder(api cluster.API, lock cluster.Lock, holder cluster.Pod, befor
 		return holderAndToken{}, cmp.Or(failIfRedisContradictsSidecars(api, lock, holder, holder.Metadata.Name),
 			fmt.Errorf("%s still reports that it holds %s", holder.Metadata.Name, name))
 	}
-	if current = slices.DeleteFunc(current, func(pod cluster.Pod) bool { return isAmong(before, pod) }); len(current) == 0 {
+	if current = slices.DeleteFunc(current, func(pod cluster.Pod) bool { return isAmong(holdersBeforeRequest, pod) }); len(current) == 0 {
 		return holderAndToken{}, cmp.Or(failIfRedisContradictsSidecars(api, lock, holder, holder.Metadata.Name, successor),
 			fmt.Errorf("%s has released %s, but no pod reports that it has acquired it", holder.Metadata.Name, name))
 	}

@@ -11,25 +11,25 @@ import (
 	"holdfast.dev/kubectl-holdfast/internal/text"
 )
 
-// chooseSuccessor returns the pod that the user has named, or the best candidate if wanted is empty.
-func chooseSuccessor(s *survey.Survey, succession rules.Succession, holder cluster.Pod, candidates []cluster.Pod, wanted string) (cluster.Pod, error) {
+// chooseSuccessor returns the pod that the user has named, or the best candidate if requestedSuccessor is empty.
+func chooseSuccessor(s *survey.Survey, succession rules.Succession, holder cluster.Pod, candidates []cluster.Pod, requestedSuccessor string) (cluster.Pod, error) {
 	lock := succession.Lock
 	all := s.LockSnapshot(lock).Pods
-	index := slices.Index(podNames(all), wanted)
-	other, isOther := parseRemoteCluster(lock, wanted)
+	index := slices.Index(podNames(all), requestedSuccessor)
+	other, isOther := parseRemoteCluster(lock, requestedSuccessor)
 	switch {
-	case slices.Contains(podNames(candidates), wanted):
+	case slices.Contains(podNames(candidates), requestedSuccessor):
 		return all[index], nil
 	case index >= 0:
-		return cluster.Pod{}, fmt.Errorf("%s cannot take %s over: %s", wanted, lock.Metadata.Name, text.SanitizeLine(rules.DiagnosePod(lock, all[index], s.Now).Why))
+		return cluster.Pod{}, fmt.Errorf("%s cannot take %s over: %s", requestedSuccessor, lock.Metadata.Name, text.SanitizeLine(rules.DiagnosePod(lock, all[index], s.Now).Why))
 	case isOther:
-		return cluster.Pod{}, fmt.Errorf("%s is no pod of this cluster; run %s", wanted, handOverToClusterCommand(lock, other))
+		return cluster.Pod{}, fmt.Errorf("%s is no pod of this cluster; run %s", requestedSuccessor, handOverToClusterCommand(lock, other))
 	case len(candidates) == 0 && len(lock.RemoteClustersWithCandidates()) > 0:
 		return cluster.Pod{}, fmt.Errorf("no other pod of this cluster can take %s over; run %s", lock.Metadata.Name, handOverToClusterCommand(lock, lock.RemoteClustersWithCandidates()[0]))
 	case len(candidates) == 0:
 		return cluster.Pod{}, fmt.Errorf("no other pod can take %s over; see kubectl holdfast status %v", lock.Metadata.Name, lock)
-	case wanted != "":
-		return cluster.Pod{}, fmt.Errorf("%s has no pod %q%s", lock.Metadata.Name, wanted, text.SuggestionSuffix(wanted, podNames(candidates)))
+	case requestedSuccessor != "":
+		return cluster.Pod{}, fmt.Errorf("%s has no pod %q%s", lock.Metadata.Name, requestedSuccessor, text.SuggestionSuffix(requestedSuccessor, podNames(candidates)))
 	}
 	// Break ties in favor of a pod on another Kubernetes node, which would survive the loss of the holder's node.
 	return slices.MinFunc(candidates, func(a, b cluster.Pod) int {

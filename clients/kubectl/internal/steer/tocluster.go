@@ -18,16 +18,16 @@ import (
 // requests distinct, because the operator executes each annotation value only once.
 const handOverRequestTimeLayout = "2006-01-02T15:04:05.000Z"
 
-// moveToCluster implements --to-cluster. It annotates the lock and waits for the operators, because only they can
+// handOverToCluster implements --to-cluster. It annotates the lock and waits for the operators, because only they can
 // coordinate across clusters.
-func (c *handOverCommand) moveToCluster(ctx context.Context, api cluster.API, s *survey.Survey, lock cluster.Lock, out io.Writer) error {
+func (c *handOverCommand) handOverToCluster(ctx context.Context, api cluster.API, s *survey.Survey, lock cluster.Lock, out io.Writer) error {
 	name, began := lock.Metadata.Name, c.Clock.Now()
 	if holders := lock.Holders(); lock.IsMultiCluster() && len(holders) > 0 && holders[0].Cluster == c.toCluster {
 		text.PrintLinef(out, "%s holds %s in cluster %s already.", holders[0].Pod, name, c.toCluster)
 		return nil
 	}
-	local := holdersAmong(s.LockSnapshot(lock).Pods, lock)
-	if err := c.validateClusterMove(lock, local); err != nil {
+	localHolders := holdersAmong(s.LockSnapshot(lock).Pods, lock)
+	if err := c.validateHandOverToCluster(lock, localHolders); err != nil {
 		return err
 	}
 
@@ -44,10 +44,10 @@ func (c *handOverCommand) moveToCluster(ctx context.Context, api cluster.API, s 
 	if c.acceptsRunningWithoutLock {
 		// Also annotate the holder's pod directly, because the operator never requests a hand-over from a pod whose
 		// application would keep running without the lock.
-		if err := api.RequestHandOver(local[0], name, "."+c.toCluster); err != nil {
-			return fmt.Errorf("%s cannot be asked to hand over: %w\n%s", local[0].Metadata.Name, err, withdraw)
+		if err := api.RequestHandOver(localHolders[0], name, "."+c.toCluster); err != nil {
+			return fmt.Errorf("%s cannot be asked to hand over: %w\n%s", localHolders[0].Metadata.Name, err, withdraw)
 		}
-		defer removeHandOverRequest(out, api, local[0], name)
+		defer removeHandOverRequest(out, api, localHolders[0], name)
 	}
 	text.PrintLinef(out, "%s hands %s over to cluster %s. The holder keeps the lock until the validity that its application was given ends.", holderNames(lock), name, c.toCluster)
 	var current cluster.Lock
@@ -55,7 +55,7 @@ func (c *handOverCommand) moveToCluster(ctx context.Context, api cluster.API, s 
 		if current, err = rereadLock(api, lock); err != nil {
 			return err
 		}
-		return checkClusterMoveDone(current, request)
+		return checkHandOverToClusterDone(current, request)
 	})
 	switch holders := current.Holders(); {
 	case errors.As(err, &permanentError{}):
@@ -70,9 +70,9 @@ func (c *handOverCommand) moveToCluster(ctx context.Context, api cluster.API, s 
 	return nil
 }
 
-// validateClusterMove returns an error unless the lock can move to the target cluster now. A request that stayed
+// validateHandOverToCluster returns an error unless the lock can move to the target cluster now. A request that stayed
 // pending could move the lock later, when nobody expects it.
-func (c *handOverCommand) validateClusterMove(lock cluster.Lock, local []cluster.Pod) error {
+func (c *handOverCommand) validateHandOverToCluster(lock cluster.Lock, localHolders []cluster.Pod) error {
 	name, clusters := lock.Metadata.Name, lock.ClusterNames()
 	switch index := slices.Index(clusters, c.toCluster); {
 	case !lock.IsMultiCluster():
@@ -85,18 +85,18 @@ func (c *handOverCommand) validateClusterMove(lock cluster.Lock, local []cluster
 		return fmt.Errorf("nobody holds %s; see kubectl holdfast status %v", name, lock)
 	case lock.Status.Clusters[index].Candidates == 0:
 		return fmt.Errorf("no pod of cluster %s can take %s over; with its context, see kubectl holdfast --context CONTEXT status %v", c.toCluster, name, lock)
-	case len(local) > 0:
-		return c.checkLockLossAccepted(c.Out, local[0])
+	case len(localHolders) > 0:
+		return c.checkLockLossAccepted(c.Out, localHolders[0])
 	case c.acceptsRunningWithoutLock:
 		return fmt.Errorf("--accept unguarded needs the holder's pod; run the command with the --context of cluster %s", text.SanitizeLine(lock.Holders()[0].Cluster))
 	}
 	return nil
 }
 
-// checkClusterMoveDone returns nil once the operator has completed this request, and otherwise an error that says why
-// not. It ignores the HandedOver condition until the status names this request, because an earlier request may have
+// checkHandOverToClusterDone returns nil once the operator has completed this request, and otherwise an error that says
+// why not. It ignores the HandedOver condition until the status names this request, because an earlier request may have
 // left the condition True.
-func checkClusterMoveDone(lock cluster.Lock, request string) error {
+func checkHandOverToClusterDone(lock cluster.Lock, request string) error {
 	switch done := lock.Condition("HandedOver"); {
 	case lock.Status.HandOver.Request == request && done.Status == cluster.True:
 		return nil
@@ -119,8 +119,8 @@ func remoteHolderError(lock cluster.Lock, holder cluster.Term) error {
 
 // parseRemoteCluster returns the name of another cluster if the user has written "cluster" or "pod.cluster" as the
 // successor.
-func parseRemoteCluster(lock cluster.Lock, wanted string) (string, bool) {
-	name := wanted[strings.LastIndex(wanted, ".")+1:]
+func parseRemoteCluster(lock cluster.Lock, requestedSuccessor string) (string, bool) {
+	name := requestedSuccessor[strings.LastIndex(requestedSuccessor, ".")+1:]
 	return name, name != lock.Status.Cluster && slices.Contains(lock.ClusterNames(), name)
 }
 

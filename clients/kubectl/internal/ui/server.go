@@ -74,24 +74,24 @@ func (s pageServer) ServeHTTP(out http.ResponseWriter, request *http.Request) {
 	}
 }
 
-func (s pageServer) serve(out http.ResponseWriter, request *http.Request, wanted string) {
-	if wanted == "/pictures" {
+func (s pageServer) serve(out http.ResponseWriter, request *http.Request, requestPath string) {
+	if requestPath == "/pictures" {
 		s.streamSnapshots(out, request)
 		return
 	}
-	if wanted == "/" {
-		wanted = "/index.html"
+	if requestPath == "/" {
+		requestPath = "/index.html"
 	}
-	content, err := pageFiles.ReadFile("page" + wanted)
+	content, err := pageFiles.ReadFile("page" + requestPath)
 	if err != nil {
 		writeError(out, http.StatusForbidden, "this address serves only the page, and the pictures that it draws")
 		return
 	}
-	if wanted == "/connection.js" {
+	if requestPath == "/connection.js" {
 		fields, _ := json.Marshal(s.connection) // Marshaling strings cannot fail.
 		content = fmt.Appendf(nil, "export const connection = %s;\n", fields)
 	}
-	out.Header().Set("Content-Type", contentTypes[path.Ext(wanted)]+"; charset=utf-8")
+	out.Header().Set("Content-Type", contentTypes[path.Ext(requestPath)]+"; charset=utf-8")
 	out.Write(content)
 }
 

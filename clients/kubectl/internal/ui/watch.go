@@ -28,11 +28,11 @@ const (
 	// watchClientTimeout is when the client gives up on a watch. With HTTP/2, client-go has already dropped a dead
 	// connection after 45 s.
 	watchClientTimeout = 50 * time.Second
-	// minClockSkew is the smallest clock difference to the API server that is corrected. Less may be due to the
-	// response's latency, or to the Date header's resolution of one second.
-	minClockSkew  = 3 * time.Second
-	minRetryDelay = 250 * time.Millisecond
-	maxRetryDelay = 15 * time.Second
+	// minCorrectedClockSkew is the smallest clock difference to the API server that is corrected. Less may be due to
+	// the response's latency, or to the Date header's resolution of one second.
+	minCorrectedClockSkew = 3 * time.Second
+	minRetryDelay         = 250 * time.Millisecond
+	maxRetryDelay         = 15 * time.Second
 )
 
 // A getStreamFunc sends a GET request for an API server path with an optional query, and returns the streaming
@@ -75,7 +75,7 @@ func (a *apiClient) open(ctx context.Context, target listTarget, query url.Value
 		return nil, failureFromResponse(response)
 	}
 	date, err := http.ParseTime(response.Header.Get("Date"))
-	if skew := time.Until(date); err == nil && skew.Abs() > minClockSkew {
+	if skew := time.Until(date); err == nil && skew.Abs() > minCorrectedClockSkew {
 		a.clockSkewNanos.Store(int64(skew))
 	} else {
 		a.clockSkewNanos.Store(0)

@@ -11,8 +11,8 @@ import (
 	"holdfast.dev/kubectl-holdfast/internal/rules"
 )
 
-// maxConcurrentChecks limits the number of concurrent checks, and so the load on the image registry.
-const maxConcurrentChecks = 10
+// maxConcurrentPreflightChecks limits the number of concurrent checks, and so the load on the image registry.
+const maxConcurrentPreflightChecks = 10
 
 // An imageCheck tests that a sidecar image starts, by running it in a temporary pod. That pod copies the Kubernetes
 // node and settings of modelPod, which has the image or is going to get it.
@@ -102,13 +102,13 @@ func (c imageCheck) manifest(name string, seconds int) cluster.Object {
 	}
 }
 
-// imageCheckResult interprets the status of a check's pod. It returns a nil error once the image has proved to start,
-// and reports whether the image can resume leases.
+// interpretImageCheckPod interprets the status of a check's pod. It returns a nil error once the image has proved to
+// start, and reports whether the image can resume leases.
 //
 // The check's settings double as a version test. A sidecar that starts without HOLDFAST_LOCKS can resume leases from a
 // volume. One that also accepts HOLDFAST_START=Immediately can resume them from shared memory. An older sidecar exits
 // with code 2 and names the rejected variable, which still proves that the image starts.
-func imageCheckResult(pod cluster.Pod) (resumes bool, err error) {
+func interpretImageCheckPod(pod cluster.Pod) (resumes bool, err error) {
 	var status cluster.ContainerStatus
 	for _, each := range pod.Status.ContainerStatuses {
 		if each.Name == "check" {
@@ -139,7 +139,7 @@ func imageCheckResult(pod cluster.Pod) (resumes bool, err error) {
 func (u *upgrader) checkImages(ctx context.Context, pods []cluster.Pod) error {
 	checks := planImageChecks(pods, u.planner.image)
 	u.printLine("", "starting %s to try the image", rules.FormatCount(len(checks), "pod"))
-	return firstError(inParallel(ctx, maxConcurrentChecks, checks, func(ctx context.Context, c imageCheck) error {
+	return firstError(inParallel(ctx, maxConcurrentPreflightChecks, checks, func(ctx context.Context, c imageCheck) error {
 		resumes, err := u.runImageCheck(ctx, c)
 		if err != nil {
 			return fmt.Errorf("%s does not start in namespace %s on Kubernetes node %s: %w\n"+
@@ -179,7 +179,7 @@ func (u *upgrader) runImageCheck(ctx context.Context, c imageCheck) (resumes boo
 		if errors.Is(err, cluster.ErrPodGone) {
 			return permanentError{errors.New("something has deleted the pod that tried the image")}
 		} else if err == nil {
-			resumes, err = imageCheckResult(current)
+			resumes, err = interpretImageCheckPod(current)
 		}
 		return err
 	})

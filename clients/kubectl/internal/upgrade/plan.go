@@ -204,7 +204,7 @@ func (r planner) planStepForRunningPod(m *plannedPod, members []*plannedPod, loc
 			return skipStep(m, "its lock "+name+" does not exist; apply the lock, or delete the pod")
 		}
 		lock := locks[index]
-		obstacle := r.obstacleToResumingLease(m.Pod, lock)
+		obstacle := r.whyLeaseCannotBeResumed(m.Pod, lock)
 		successor := r.successorOf(m, lock, members)
 		switch {
 		case lock.IsMutex():
@@ -242,9 +242,9 @@ func (r planner) planStepForRunningPod(m *plannedPod, members []*plannedPod, loc
 	return s
 }
 
-// obstacleToResumingLease says why the pod's new sidecar could not resume a lease of this lock, or returns "" if it
+// whyLeaseCannotBeResumed says why the pod's new sidecar could not resume a lease of this lock, or returns "" if it
 // could.
-func (r planner) obstacleToResumingLease(pod cluster.Pod, lock cluster.Lock) string {
+func (r planner) whyLeaseCannotBeResumed(pod cluster.Pod, lock cluster.Lock) string {
 	shared := savesLeasesInSharedMemory(pod)
 	cannotSave, cannotResume := r.cannotResumeLeases[imageVariant{pod.Sidecar().Image, shared}], r.cannotResumeLeases[imageVariant{r.image, shared}]
 	switch {

@@ -119,7 +119,7 @@ func (u *upgrader) prepare(ctx context.Context) ([][]step, error) {
 	if len(plans) == 0 {
 		u.printLine("ok", "all selected pods have this image")
 	}
-	err = firstError(inParallel(ctx, maxConcurrentChecks, samples, u.dryRunPatch))
+	err = firstError(inParallel(ctx, maxConcurrentPreflightChecks, samples, u.dryRunPatch))
 	if err == nil && len(restarted) > 0 && !u.dryRun && !u.skipImageCheck {
 		err = u.checkImages(ctx, restarted)
 	}
@@ -269,7 +269,7 @@ func (u *upgrader) executeStep(ctx context.Context, s step, pods []cluster.Pod) 
 
 // handOverLocks requests the step's hand-overs, and waits until each lock has a new fencing token. A pod other than the
 // planned successor may have acquired it.
-func (u *upgrader) handOverLocks(ctx context.Context, s step, before []cluster.Pod) error {
+func (u *upgrader) handOverLocks(ctx context.Context, s step, podsBeforeStep []cluster.Pod) error {
 	for _, each := range s.handOvers {
 		u.printLine("", "%v: hand %s over to %s", s.pod, each.lock, each.successor)
 		if err := u.api.RequestHandOver(s.pod, each.lock, each.successor); err != nil {
@@ -283,7 +283,7 @@ func (u *upgrader) handOverLocks(ctx context.Context, s step, before []cluster.P
 			return err
 		}
 		for _, each := range s.handOvers {
-			old, current := fencingTokens(before, each.lock), fencingTokens(pods, each.lock)
+			old, current := fencingTokens(podsBeforeStep, each.lock), fencingTokens(pods, each.lock)
 			hasNew := slices.ContainsFunc(current, func(token string) bool { return !slices.Contains(old, token) })
 			if slices.Contains(current, s.pod.FencingToken(each.lock)) || !hasNew && !u.movedToRemoteCluster(s.pod, each.lock) {
 				return fmt.Errorf("%s has no new holder", each.lock)
@@ -326,14 +326,14 @@ func fencingTokens(pods []cluster.Pod, lock string) []string {
 }
 
 // replacePod deletes a pod, and waits until it is terminating and a new pod of the workload runs its sidecar.
-func (u *upgrader) replacePod(ctx context.Context, s step, before []cluster.Pod) error {
+func (u *upgrader) replacePod(ctx context.Context, s step, podsBeforeStep []cluster.Pod) error {
 	if err := u.api.DeletePod(s.pod); err != nil {
 		return fmt.Errorf("%v cannot be deleted: %w", s.pod, err)
 	}
 	u.printLine("", "%v", s)
 	isReplacement := func(pod cluster.Pod) bool {
 		return pod.Workload() == s.pod.Workload() && pod.IsSidecarRunning() &&
-			!slices.ContainsFunc(before, func(old cluster.Pod) bool { return old.Metadata.UID == pod.Metadata.UID })
+			!slices.ContainsFunc(podsBeforeStep, func(old cluster.Pod) bool { return old.Metadata.UID == pod.Metadata.UID })
 	}
 	// Check the old pod too. A proxy may acknowledge a deletion without forwarding it, and a new pod may come from a
 	// scale-up.
