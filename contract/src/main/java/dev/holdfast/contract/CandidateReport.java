@@ -114,8 +114,8 @@ public record CandidateReport(Cause cause, String message) {
     }
 
     /**
-     * Creates the report of a pod whose application is unhealthy or not running. Complete it with {@link #handingOver}
-     * or {@link #watching}.
+     * Creates the report of a pod whose application is unhealthy or not running. Call {@link #handingOver} or
+     * {@link #watching} on the result to add what the pod is doing meanwhile.
      */
     public static CandidateReport unhealthy() {
         return new CandidateReport(Cause.UNHEALTHY, "its application is not healthy or does not run");
@@ -123,7 +123,8 @@ public record CandidateReport(Cause cause, String message) {
 
     /**
      * Creates the report of a pod that must first acquire another of its locks, because a pod acquires its locks in
-     * alphabetical order. Complete it with {@link #handingOver} or {@link #watching}.
+     * alphabetical order. Call {@link #handingOver} or {@link #watching} on the result to add what the pod is doing
+     * meanwhile.
      */
     public static CandidateReport lacksEarlierLock() {
         return new CandidateReport(Cause.LACKS_EARLIER_LOCK, "it does not hold an earlier lock in alphabetical order");

@@ -25,7 +25,10 @@ import org.jspecify.annotations.Nullable;
  */
 public record ConditionMessage(int nextShards, Set<Flag> flags, String report) {
 
-    /** The maximum length of a pod condition's message, in characters. Operators ignore anything beyond it. */
+    /**
+     * How many characters of a pod condition's message operators read. A message may be longer, so everything that an
+     * operator parses must lie within this prefix.
+     */
     public static final int LONGEST = 160;
 
     private static final Pattern READY_FOR_SHARD_COUNT_PATTERN = Pattern.compile("ready for ([1-9]\\d{0,8}) shards; ");
@@ -81,8 +84,8 @@ public record ConditionMessage(int nextShards, Set<Flag> flags, String report) {
     }
 
     /**
-     * Creates the message of a pod that holds a Leader lock. Optional flags are dropped as needed to stay within {@link
-     * #LONGEST}, so that operators can read the fencing token at the end.
+     * Creates the message of a pod that holds a Leader lock. It ends with the fencing token, and operators read only
+     * the first {@link #LONGEST} characters. So optional flags are dropped until the whole message fits.
      */
     public static ConditionMessage of(String lock, HoldReport hold, Set<Flag> flags) {
         ConditionMessage message = new ConditionMessage(0, flags, hold.message(lock));

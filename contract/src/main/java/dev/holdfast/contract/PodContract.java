@@ -105,8 +105,8 @@ public final class PodContract {
     public static final String RESIGN_ANNOTATION_PREFIX = "resign.holdfast.dev/";
 
     /**
-     * A dummy successor name for a {@link ResignRequest}, which is not a real pod. It is used to make the holder of a
-     * suspended lock release that lock.
+     * The successor that a {@link ResignRequest} names when its only purpose is to make the holder of a suspended lock
+     * release it. It is a placeholder, not a real pod.
      */
     public static final String SUSPENDING_SUCCESSOR = "holdfast-suspend";
 

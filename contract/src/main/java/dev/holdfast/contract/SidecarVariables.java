@@ -1,6 +1,9 @@
 package dev.holdfast.contract;
 
-/** The names of the sidecar's environment variables, which the webhook or {@code ./holdfast local} sets. */
+/**
+ * The names of the sidecar's environment variables. The webhook sets them, or on a developer's machine the command
+ * {@code ./holdfast local}.
+ */
 public final class SidecarVariables {
 
     /** The variable with the pod's name, which other pods see as the holder's name. */

@@ -111,7 +111,9 @@ public record DistributedLockStatus(
     public static final int ENDED_SHARD_TURNS = 32;
 
     /**
-     * The maximum number of entries in {@code history}. It is based on the shard limit, which exceeds the holder limit.
+     * The maximum number of entries in {@code history}: one running term for each possible shard, plus the ended terms
+     * that are always kept. That also suffices for a lock without shards, because the limit for holders is lower than
+     * that for shards.
      */
     public static final int LONGEST_HISTORY = LockFile.MOST_SHARDS + ENDED_SHARD_TURNS;
 
