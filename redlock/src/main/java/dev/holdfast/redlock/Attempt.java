@@ -325,7 +325,8 @@ final class Attempt {
         isOutcomeDecided = true;
         BitSet nodesToRelease = new BitSet();
         for (int node = 0; node < votes.length; node++) {
-            // A node that refused has no record of this attempt. Any other node may have one, or may get one later.
+            // Skip the release only on a node that refused the lock and never granted a token, because it has no record
+            // of this attempt. Any other node may have one, or may get one later.
             nodesToRelease.set(node, votes[node] != Vote.NOT_GRANTED || grantedTokens[node] != 0);
         }
         claim.release(nodesToRelease, 0, Departure.UNREPORTED, "", _ -> {});

@@ -224,7 +224,10 @@ final class Claim {
         return lastSequenceNumber.get();
     }
 
-    /** Whether an external Redis server that acknowledged this acquisition turned out to have been replaced. */
+    /**
+     * Whether an external Redis server that acknowledged this acquisition turned out to have been replaced by another
+     * server in the node set, so that its vote was cancelled.
+     */
     boolean sawReplacedServer() {
         return sawReplacedServer;
     }

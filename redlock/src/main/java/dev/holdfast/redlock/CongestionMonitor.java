@@ -110,7 +110,10 @@ final class CongestionMonitor {
         private boolean lastRequestFailed;
         private @Nullable Tick failedAt;
 
-        /** When the node last responded, or when it last got a request while none was outstanding. */
+        /**
+         * The time from which the node's silence is measured: when it last responded, or when it last got a request
+         * while none was outstanding.
+         */
         private Tick awaitingResponseSince;
 
         NodeStats(Tick now) {

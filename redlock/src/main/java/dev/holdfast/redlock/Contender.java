@@ -94,8 +94,9 @@ public final class Contender {
     public void start() {
         if (savedLeaseResumption != null) {
             savedLeaseResumption.start();
-            // Normally each slot starts when the previous one is refused. A lower-priority waiter joins the queue
-            // without an attempt, so it gets no refusal and must start all slots at once.
+            // Normally the contender for the next slot starts when the attempt on the previous slot is refused. A
+            // lower-priority waiter joins the queue without an attempt, so it gets no refusal and must start the
+            // contenders of all slots at once.
         } else if (yieldsToHigherPriorityWaiters) {
             slotContenders.forEach(slot -> slot.start(Duration.ZERO));
         } else {

@@ -33,7 +33,8 @@ final class EngineLeaseStore {
     /** For each saved lease that is held, a function that renews it. */
     private final Map<LeaseFile.FileEntry, Supplier<CompletableFuture<?>>> renewersByEntry = new ConcurrentHashMap<>();
 
-    // The leases and the unfinished keepFor releases that earlier processes saved.
+    // What earlier processes saved for this engine, by slot: leases that can be resumed, and calls of {@link
+    // Lease#releaseAndKeep} that may not have finished.
     private final Map<SlotKey, LoadedLease> resumableLeases = new LinkedHashMap<>();
     private final List<LoadedLease> unfinishedReleases = new ArrayList<>();
 

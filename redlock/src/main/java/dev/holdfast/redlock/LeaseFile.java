@@ -254,7 +254,7 @@ final class LeaseFile {
             return true;
         }
 
-        /** Removes the record, unless the file is closed. */
+        /** Removes the record from the file. Does nothing if the file is closed. */
         void erase() {
             synchronized (LeaseFile.this) {
                 if (!closed) {

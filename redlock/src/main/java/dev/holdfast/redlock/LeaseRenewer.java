@@ -190,8 +190,8 @@ final class LeaseRenewer {
     private void scheduleTimer(Tick now) {
         long left = state.remainingNanos(now);
         long next = state.timing.rejoinEvery() - now.mostSince(lastPeriodicRenewalAt) % state.timing.rejoinEvery();
-        if (awaitsFirstRenewalAfterResume) { // The restart has used up part of the lease, and new connections may be
-            // slow.
+        if (awaitsFirstRenewalAfterResume) {
+            // Retry sooner, because the restart has used up part of the lease, and new connections may be slow.
             next = Math.min(next, state.timing.operationTimeout());
         }
         if (!isAtRiskOfExpiry) {

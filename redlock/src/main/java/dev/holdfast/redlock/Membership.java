@@ -230,9 +230,9 @@ final class Membership {
                             sights.probeResultAt(node).members().memberAt(node).turn())) {
                 return Optional.empty();
             }
-            // The new member needs a greater epoch than all earlier ones. With too few voters, the latest epoch may be
-            // known only to a server that has left, and that could return and dispute the new member. So use the wall
-            // clock in seconds, which exceeds that epoch.
+            // The new member needs a greater epoch (the version number of a node index's member) than all earlier ones.
+            // With too few voters, the latest epoch may be known only to a server that has left, and that could return
+            // and dispute the new member. In that case use the wall clock in seconds, which exceeds that epoch.
             long clock = sights.hasEnoughVotersToReplaceServer() ? 0 : engine.environment.wallMicros() / 1_000_000;
             member = new Member(Math.max(member.turn() + 1, clock), loss.nonce());
         }
@@ -378,8 +378,9 @@ final class Membership {
 
         private String serversFingerprintOfLastProbe = "";
         /**
-         * The latest membership epoch of this node index that this process knew when it sent the last probe. The server
-         * that answered was at the address after that epoch began.
+         * The latest membership epoch of this node index that this process knew when it sent the last probe. The epoch
+         * increases with each new server. So the server that answered the probe was at the address after the member of
+         * this epoch had been recorded.
          */
         private long membershipEpochBeforeProbe;
 

@@ -32,8 +32,8 @@ final class QueuedWaiter implements LocalWaitQueue.Waiter {
     static final long ATTEMPT_DELAY_PER_QUEUE_RANK_NANOS = 2_000_000;
 
     /**
-     * Caps the delay for the waiters ahead. They may be gone, because the nodes send no notification when a waiter
-     * leaves.
+     * The upper limit of the delay with which a waiter lets those ahead of it try first. Without it, the waiter could
+     * wait long for waiters that are gone, because the nodes send no notification when a waiter leaves.
      */
     private static final long MAX_RANK_DELAY_NANOS = 64 * ATTEMPT_DELAY_PER_QUEUE_RANK_NANOS;
 
@@ -376,7 +376,8 @@ final class QueuedWaiter implements LocalWaitQueue.Waiter {
      * first.
      */
     long attemptDelayNanos() {
-        // A try-lock adds one, because its rank omits the waiters that have joined since its last poll.
+        // A try-lock lets all other waiters go first, even later ones. Its rank omits those that have joined since its
+        // last poll, so assume one more.
         long ahead = rank() + (isTryLock ? 1L : 0);
         long rankDelayNanos = Math.min(ahead * ATTEMPT_DELAY_PER_QUEUE_RANK_NANOS, MAX_RANK_DELAY_NANOS);
         boolean isFirst = ahead == 0 && nodesWithFreshRank.cardinality() >= engine.quorum;

@@ -178,7 +178,8 @@ final class RecordWatch {
         for (int node = 0; node < observationsByNode.length; node++) {
             Observation at = observationSince(node, ignoreObservationsBefore);
             if (at != null && at.record().isInKeepForPeriod()) {
-                // Clamped, because the former holder's wall clock may differ from ours.
+                // The record's end time comes from the former holder's wall clock, which may differ from ours. So limit
+                // the remaining time to the record's full duration.
                 long longest = Math.max(1, at.record().leaseMillis());
                 return Math.clamp(at.record().operation() - wallMillis, 1, longest);
             }

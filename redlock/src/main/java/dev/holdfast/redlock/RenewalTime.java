@@ -17,8 +17,9 @@ final class RenewalTime {
     private static final long MIN_SEQUENCE_NUMBER_THAT_ENCODES_TIME = SafetyRules.SEQUENCE_GAP_ON_RESUME / 4;
 
     /**
-     * The longest time that can be encoded, about two months. The limit keeps sequence numbers well below the gap that
-     * a resumed lease skips, so that its numbers still exceed all earlier ones.
+     * The longest time since the acquisition that a sequence number can encode, about two months. A lease that is
+     * resumed after a restart skips {@link SafetyRules#SEQUENCE_GAP_ON_RESUME} numbers. This limit stays well below
+     * that gap, so that the resumed lease's numbers still exceed all earlier ones.
      */
     private static final long MAX_ENCODABLE_TIME_UNITS = SafetyRules.SEQUENCE_GAP_ON_RESUME / 2;
 

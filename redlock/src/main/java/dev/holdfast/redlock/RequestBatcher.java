@@ -38,8 +38,8 @@ final class RequestBatcher {
     private static final int PERIOD_TO_MAX_EARLY_RUN_RATIO = 4;
 
     /**
-     * The placeholder period of a poll, which has no fixed period. It is also the key of the group whose tasks may join
-     * a batch of any period.
+     * The value that stands for the period of a poll, because only renewals have a fixed period. It is also the key in
+     * {@link #groupsByPeriod} for the tasks that may join any batch, whatever its period.
      */
     private static final long ANY_PERIOD = 0;
 

@@ -115,8 +115,8 @@ class SafetyRules {
     }
 
     /**
-     * An acquisition must be fast, and leave at least half of the validity. A slow one could combine acknowledgements
-     * from before and after a node's data loss.
+     * Whether an acquisition was fast enough to count: it met its timeout, and at least half of the validity is left. A
+     * slow one could combine acknowledgements from before and after a node's data loss.
      */
     boolean acquiredInTime(LeaseTiming timing, Tick startedAt, Tick now, long remainingValidityNanos) {
         return now.mostSince(startedAt) <= timing.acquireWithin() && remainingValidityNanos >= timing.validity() / 2;
@@ -264,7 +264,10 @@ class SafetyRules {
         return true;
     }
 
-    /** Returns the remaining nanoseconds of a {@code keepFor} whose release the dead process may not have finished. */
+    /**
+     * Returns for how many more nanoseconds a lock must stay blocked, when this process repeats a
+     * {@link Lease#releaseAndKeep} that an earlier process may not have finished before it died.
+     */
     long remainingKeepForNanos(Tick keptUntil, Tick now) {
         return -now.leastSince(keptUntil);
     }

@@ -146,7 +146,10 @@ record SavedLease(
         return new Tick(in.readLong(), in.readLong(), in.readLong());
     }
 
-    /** Whether no acknowledgement lies in the future. If one does, it was measured by other clocks. */
+    /**
+     * Whether no saved acknowledgement has a timestamp after {@code now}. A later timestamp cannot come from this
+     * process's monotonic clocks, so the lease's remaining validity would be unknown.
+     */
     boolean hasNoFutureAcknowledgements(Tick now) {
         return acknowledgements.stream().allMatch(each -> each == null || now.leastSince(each.sentAt()) >= 0);
     }

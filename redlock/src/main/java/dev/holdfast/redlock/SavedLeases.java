@@ -238,7 +238,7 @@ public final class SavedLeases implements AutoCloseable {
         try {
             directoryLock.close();
         } catch (IOException _) {
-            // Linux frees the descriptor and its lock anyway.
+            // Ignore the failure: Linux frees the file descriptor and its lock even if closing reports an error.
         }
     }
 

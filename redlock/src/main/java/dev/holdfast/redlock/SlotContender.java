@@ -53,11 +53,15 @@ final class SlotContender {
     /** Caps the exponent of the randomized backoff after consecutive split votes. */
     private static final int MAX_BACKOFF_EXPONENT = 5;
 
-    /** How often a refusal that may be spurious is retried after the timeout. See {@link #isPossiblySpuriousRefusal}. */
+    /**
+     * How often a contender retries after its timeout, if it may have been refused only because of other processes'
+     * failed attempts. See {@link #isPossiblySpuriousRefusal}.
+     */
     private static final int MAX_SPURIOUS_REFUSAL_RETRIES = 5;
 
     /**
-     * The delay before the first retry of a refusal that may be spurious, without jitter. It doubles with each retry.
+     * The delay before a contender first retries after a refusal that may be due only to other processes' failed
+     * attempts. It excludes jitter, and doubles with each retry.
      */
     private static final long INITIAL_SPURIOUS_REFUSAL_RETRY_DELAY_NANOS =
             Duration.ofMillis(50).toNanos();
@@ -122,7 +126,10 @@ final class SlotContender {
      */
     private boolean sawAnotherHolder;
 
-    /** When the lock became available after its last holder, which is where the hand-over metric starts. */
+    /**
+     * When the lock became available after its last holder. The metric for the duration of a hand-over measures from
+     * this time.
+     */
     private @Nullable Tick lockFreeSince;
 
     private enum State {

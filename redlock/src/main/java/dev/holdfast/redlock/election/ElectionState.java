@@ -114,8 +114,8 @@ class ElectionState {
     private volatile Optional<CompletableFuture<Boolean>> resumeResult = Optional.empty();
 
     /**
-     * Delays the release at the end of a hand-over until the application has exited. It is already complete unless
-     * {@link Election#stop(CompletionStage)} was called.
+     * A hand-over releases the lock only after this has completed. It is the application's exit if
+     * {@link Election#stop(CompletionStage)} was called, and otherwise already complete.
      */
     private volatile CompletionStage<?> releaseAllowedFuture = CompletableFuture.completedFuture(null);
 

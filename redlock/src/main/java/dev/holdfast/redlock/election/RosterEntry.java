@@ -168,7 +168,10 @@ record RosterEntry(
         return state == MemberState.TAKES || state == MemberState.FULL;
     }
 
-    /** Whether the pod's application may be working on a shard, now or soon. Only such an entry has a grace period. */
+    /**
+     * Whether the pod's application may be working on a shard, now or soon. Only then does the entry stay in Redis for
+     * a grace period after the pod's membership has timed out.
+     */
     boolean mayBeWorkingOnShard() {
         return gracePeriodMillis > 0;
     }

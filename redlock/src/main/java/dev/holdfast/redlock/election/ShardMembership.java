@@ -381,8 +381,8 @@ final class ShardMembership {
             return;
         }
         Tick now = environment.now();
-        // Two pods with different shard counts that join at the same time both withdraw. The jitter lets one of them be
-        // first in the next attempt.
+        // Two pods with different shard counts that join the roster at the same time see each other, and both withdraw.
+        // Add jitter to the poll interval, so that one of them is first in the next attempt.
         double intervalNanos = (needsEarlyPoll ? POLL_INTERVAL_AFTER_CHANGE : pollInterval()).toNanos()
                 * (1 + environment.random().nextDouble() / 8);
         long due = lastRosterPollAt == null ? 0 : Math.max(0, (long) intervalNanos - now.leastSince(lastRosterPollAt));

@@ -35,6 +35,7 @@ final class ShardPlanExecutor {
 
     /**
      * For each shard, when the plan last made this pod its owner, or its standby while the shard was not about to move.
+     * The pod keeps contending for the shard for a while after that time.
      */
     private final @Nullable Tick[] lastPlannedAsOwnerOrStandbyAt;
 

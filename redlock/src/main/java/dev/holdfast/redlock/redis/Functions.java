@@ -105,7 +105,7 @@ public final class Functions {
                 return libraries;
             }
         } catch (BufferUnderflowException | IllegalArgumentException | IndexOutOfBoundsException _) {
-            // Reported below.
+            // The file is malformed. Fall through to the exception below.
         }
         throw new IllegalArgumentException("not a file of functions that Holdfast wrote");
     }

@@ -50,8 +50,9 @@ public final class LockBar {
             Duration.ofMillis(25).toNanos();
 
     /**
-     * The fraction of its lease after which a holder that has not renewed is replaced by the pause marker. It is above
-     * a third, when a live holder renews. It is below one, when a waiter would take the lock over.
+     * The fraction of the lease duration after which the pause marker replaces a holder that has not renewed. A live
+     * holder renews after a third of its lease, so the value must be greater than that. A waiter takes the lock over
+     * after a whole lease, so the value must be less than 1.
      */
     private static final double RENEWAL_OVERDUE_LEASE_FRACTION = 0.75;
 

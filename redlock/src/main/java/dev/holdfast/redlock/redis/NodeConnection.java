@@ -370,7 +370,7 @@ final class NodeConnection extends Connection {
         try {
             tcpSocket.close();
         } catch (IOException _) {
-            // The connection is unusable in any case.
+            // Ignore a failure to close the socket, because the connection is unusable either way.
         }
     }
 

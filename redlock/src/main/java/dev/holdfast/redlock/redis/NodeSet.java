@@ -236,7 +236,7 @@ public record NodeSet(
                     return new Endpoint(host, port);
                 }
             } catch (NumberFormatException _) {
-                // Reported below.
+                // The port is not a number. Fall through to the exception below.
             }
             throw new IllegalArgumentException("node address" + quoteIfSafe(text) + ADDRESS_FORMAT_HINT);
         }

@@ -589,7 +589,7 @@ final class RedisLockNode implements LockNode {
         return new Reply.NoVote(admissionMarker == null ? Handshake.QUARANTINED_MESSAGE : "it can vote again; retry");
     }
 
-    // Timeouts.
+    // The following methods detect and handle timeouts.
 
     private void scheduleTimeoutCheck() {
         if (!isTimeoutCheckScheduled) {
@@ -651,7 +651,7 @@ final class RedisLockNode implements LockNode {
         return waitsForDns ? Failures.NO_DNS_RESPONSE : Failures.CONNECT_TIMED_OUT;
     }
 
-    // Notifications.
+    // The following methods handle Pub/Sub subscriptions and their notifications.
 
     private void subscribe(Command command, String channelName) {
         if (connection != null) {

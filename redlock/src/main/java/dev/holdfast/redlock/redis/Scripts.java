@@ -141,8 +141,8 @@ final class Scripts {
                 .add(admit.nonce())
                 .add(formatToken(admit.floor()))
                 .add(admit.longestLeaseMillis())
-                // The durable flag is stored in the admission marker. A node that has lost that marker cannot report
-                // the flag, so also use the set's setting.
+                // Whether the node is durable (keeps its data across restarts) is normally read from its admission
+                // marker. A node that has lost that marker cannot report it, so also use the node set's setting.
                 .add(admit.durable() || set.durable() ? FLAG_TRUE : FLAG_FALSE);
     }
 
