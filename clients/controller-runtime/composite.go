@@ -76,7 +76,7 @@ type compositeLock struct {
 	hasReadLease     bool
 	observedSpec     *coordination.LeaseSpec // from the last read; nil if the Lease does not exist
 	holderExpiresAt  time.Time               // when the holder in observedSpec stops counting as live
-	isLeaseAbandoned bool                    // the Lease is too old or was never held, so it implies no old pods
+	isLeaseAbandoned bool                    // the Lease is stale or was never held, so it is no sign of pods without Holdfast
 
 	lastWrittenLease     *leaseSnapshot // the result of the last request, if that was a successful update
 	lastAttemptStartedAt time.Time      // when the last call of tryAcquireOrRenew started

@@ -33,8 +33,8 @@ type termManager struct {
 	runnables sync.WaitGroup
 }
 
-// A phase is one part of a termManager's lifetime: it begins either when the process becomes a standby, or when it
-// becomes the leader. ctx is only valid after started is closed.
+// A phase is one part of a termManager's lifetime, with the context for its runnables. It begins either when the
+// process becomes a standby, or when it becomes the leader. ctx is only valid after started is closed.
 type phase struct {
 	started chan struct{}
 	ctx     context.Context

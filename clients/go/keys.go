@@ -229,7 +229,7 @@ type keyRequest struct {
 	isTryWithKey        bool          // The call is TryWithKey, which does not wait for a live holder.
 	isOnce              bool          // The call is Once, which refuses a lock with several holders.
 	holdsOtherKey       bool          // The call comes from work that holds another key.
-	isNonWaitingRequest bool          // The request is a probe or a final attempt: it does not wait, and is not repeated after a refusal.
+	isNonWaitingRequest bool          // The request does not wait for a held key, and is not repeated after a refusal.
 }
 
 // keyCount returns how many keys the call counts toward the pod's limit. It is capped, so that a call with too many keys
@@ -238,8 +238,9 @@ func (k keyRequest) keyCount() int {
 	return min(max(len(k.Keys), 1), maxKeysPerCall)
 }
 
-// waitsOnlyForRenewalOrRelease reports whether the call has no Wait, and so waits only until the key's holder renews or
-// releases it.
+// waitsOnlyForRenewalOrRelease reports whether the request waits only until the key's holder renews or releases it.
+// That applies to a call for a single key without the Wait option, unless this request is one that does not wait at
+// all.
 func (k keyRequest) waitsOnlyForRenewalOrRelease() bool {
 	return k.maxWait <= 0 && k.Keys == nil && !k.isNonWaitingRequest
 }
@@ -277,7 +278,9 @@ func (c *Client) tryAcquire(ctx context.Context, k keyRequest) (*term, response,
 	held, expiresAt := err, r.sentAt+time.Duration(r.RetryAfterMs)*time.Millisecond
 	k.Wait, k.WaitFor = "", "vanished"
 	if t, r, err = c.acquireWithRetries(ctx, k); err == nil && clock.Now() < expiresAt {
-		c.release(t, r.releaseRequest()) // The key came before the holder's lease expired, so the holder was alive.
+		// The key was granted before the holder's lease could expire, so a live holder has released it. TryWithKey must
+		// fail in that case, so give the key back.
+		c.release(t, r.releaseRequest())
 		return nil, r, held
 	}
 	return t, r, err

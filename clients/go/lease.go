@@ -60,7 +60,8 @@ type term struct {
 	expiryTimer *time.Timer
 	// timerDueAt is when expiryTimer should fire, as a clock.Now value.
 	timerDueAt time.Duration
-	// accumulatedStall is the total time by which expiryTimer has fired late since renewals became overdue.
+	// accumulatedStall is how long this process has been stalled since renewals became overdue, measured as the total
+	// time by which expiryTimer has fired late.
 	accumulatedStall time.Duration
 	// workAfterExpiryWarningTimer logs a warning if the work is still running after the validity has expired.
 	workAfterExpiryWarningTimer *time.Timer

@@ -24,15 +24,16 @@ const (
 	maxConcurrentMultiKeyCallsPerKey = 32
 	maxSharedPermits                 = 256 // the pool of extra permits from which all key queues grow
 	multiKeyOnlySharedPermits        = 64  // the part of maxSharedPermits that only WithKeys may use, so that it seldom queues behind a call that waits for some other key
-	maxCallsInFlightWithoutProbe     = 64  // also the limit on concurrent probes, which are requests that do not wait
-	maxPendingCancellations          = 4   // With this many cancellations in flight, new calls without priority must wait.
+	maxCallsInFlightWithoutProbe     = 64  // Above this, a call first sends a request that does not wait (a probe). Also the limit on concurrent probes.
+	maxPendingCancellations          = 4   // With this many cancel requests in flight, new calls wait, except those with priority, such as TryWithKey.
 )
 
 const forever = time.Duration(math.MaxInt64)
 
 // A callLimiter queues calls for keys inside this process, because each call that waits in the sidecar occupies a
 // connection and counts toward the pod's key limit. A call takes a permit from the queue of each of its keys, reserves
-// its share of the pod's keys, and then sends its requests. If its wait ends in a queue, it makes one final attempt.
+// its share of the pod's keys, and then sends its requests. If it times out in a queue, it still sends one request that
+// does not wait (the final attempt).
 //
 // The design note is in the Java client's QueuedCall, and clients/conformance/README.md has the rules and their tests.
 // All Clients with the same URL share one limiter. It is safe for concurrent use. Its times are readings of clock.Now.
@@ -67,7 +68,7 @@ const (
 	kindTimedWait    queueKind = iota // calls for one key with a Wait
 	kindWatchHolder                   // calls for one key without a Wait
 	kindMultiKey                      // calls of WithKeys
-	kindFinalAttempt                  // calls whose wait ended in another queue, and that send one non-waiting request
+	kindFinalAttempt                  // calls that timed out in another queue, and now send one non-waiting request
 	kindProbe                         // non-waiting first requests under load; one queue serves all keys
 )
 

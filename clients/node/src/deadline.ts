@@ -10,7 +10,7 @@ export class Deadline {
   #expiresAt = 0;
   #expiryTimer: NodeJS.Timeout | undefined;
   #timerDueAt = Infinity;
-  /** The total time by which the expiry timer has fired late since renewals became overdue. */
+  /** How long this process has been stalled since renewals became overdue: the total lateness of the expiry timer. */
   #accumulatedProcessStallMs = 0;
 
   constructor(private readonly onExpiry: () => void) {}

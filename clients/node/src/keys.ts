@@ -33,7 +33,7 @@ type KeyWork<T> = (term: Term, response: Response) => T | PromiseLike<T>;
 type HeldKeys = { ids: string[]; term: Term }[];
 type Acquisition = [Term, Response];
 
-/** The keys that the enclosing work holds, in its async context. They reveal nested and reentrant calls. */
+/** The keys that the enclosing work holds, in its async context. They show whether a nested call asks for a key that its caller holds. */
 const heldKeysStorage = new AsyncLocalStorage<HeldKeys>();
 
 function keysHeldByCaller(): HeldKeys {
@@ -56,7 +56,7 @@ function isDuplicateRequest(response: Response): boolean {
   return response.status === 409 && !("holder" in response);
 }
 
-/** One call of the application for one or several keys: its way through the queues, all its requests, and its work. */
+/** One application call that acquires one or several keys. It waits in the local queues, sends the requests, and runs the work. */
 export class KeyCall {
   readonly #sidecar: Sidecar;
   readonly #lock: string;
@@ -70,7 +70,7 @@ export class KeyCall {
   #startedAt = 0;
   /** Whether the call comes from work that holds another key. */
   #holdsOtherKey = false;
-  /** Whether the current request is a probe or a final attempt, which does not wait and is not repeated after a refusal. */
+  /** Whether the current request neither waits for a held key nor is repeated after a refusal. */
   #isNonWaitingRequest = false;
   #requestId = "";
   #requestBody = {};

@@ -1,6 +1,7 @@
 // Queues calls for keys inside this process, because each call that waits in the sidecar occupies a connection and counts
 // toward the pod's key limit. A call takes a permit from the queue of each of its keys, reserves its share of the pod's keys,
-// and then sends its requests. If its wait ends in a queue, it makes one final attempt. KeyCall performs these steps.
+// and then sends its requests. If it times out in a queue, it still sends one request that does not wait (the final
+// attempt). KeyCall performs these steps.
 // The design note is in the Java client's QueuedCall, and clients/conformance/README.md has the rules and their tests.
 import { now } from "./clock.js";
 import { UnavailableError } from "./errors.js";
@@ -18,7 +19,7 @@ const MAX_SHARED_PERMITS = 256;
  * often stuck behind a call that waits for an unrelated key.
  */
 const SHARED_PERMITS_RESERVED_FOR_MULTI_KEY_CALLS = 64;
-/** With this many cancellations in flight, only priority calls may proceed, and all others wait. */
+/** With this many cancel requests in flight, new calls wait, except those with priority, such as calls with `ifAvailable`. */
 const MAX_PENDING_CANCELLATIONS = 4;
 /** A longer wait is split into several sleeps, because `setTimeout` fires at once if its delay overflows. */
 const MAX_SINGLE_TIMER_DELAY_MS = 3_600_000;

@@ -37,7 +37,8 @@ const (
 )
 
 // statePath returns the path of the state file for a lock and key. The name also depends on the host name and the
-// sidecar's URL, because /dev/shm is shared between pods with hostIPC and under ./holdfast local.
+// sidecar's URL, because /dev/shm is shared between pods with hostIPC, and between the simulated pods of the command
+// "./holdfast local".
 func statePath(url, lock, key string) string {
 	host, _ := os.Hostname()
 	return fmt.Sprintf("%s%.12x", statePathPrefix, sha256.Sum256(fmt.Appendf(nil, "%q", []string{host, url, lock, key})))

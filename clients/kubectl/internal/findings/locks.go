@@ -42,7 +42,9 @@ func (r *Report) checkLock(lock cluster.Lock) {
 		r.addLockFinding(Remark, lock, assessment.Why, assessment.NextStep)
 	}
 	if why := rules.NoStandbyMessage(lock); why != "" {
-		severity := Remark // It is normal that no cluster has a candidate between the runs of a Job.
+		// A cluster without a standby is a fault only if some cluster has a pod that competes for the lock. Having
+		// none anywhere is normal, as between the runs of a Job.
+		severity := Remark
 		if slices.ContainsFunc(lock.Status.Clusters, func(member cluster.ClusterStatus) bool { return member.Candidates > 0 }) {
 			severity = Fault
 		}

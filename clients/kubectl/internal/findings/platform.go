@@ -62,7 +62,8 @@ func isVersionAtLeast(kubelet, minVersion string) bool {
 }
 
 // checkUnsupportedControllers adds a remark for each workload whose kind, such as an Argo Rollout, does not support
-// hand-overs during a rollout. It reports only locks that a Deployment would hand over to its new pods first.
+// hand-overs during a rollout. It reports only locks with a Service or a readiness gate, and those used by
+// holdfast-run, because a Deployment would hand those over to its new pods first.
 func (r *Report) checkUnsupportedControllers(pods []cluster.Pod) {
 	for _, pod := range pods {
 		kind, name := pod.Workload().Kind, pod.Workload().Name

@@ -136,7 +136,7 @@ func formatTimeWithoutHolder(term rules.TermWithGap) string {
 		return "?"
 	case term.AfterPause:
 		return rules.FormatDuration(time.Duration(*term.GapSeconds)*time.Second) + ", paused"
-	case *term.GapSeconds < 2: // Both timestamps have only whole seconds.
+	case *term.GapSeconds < 2: // Timestamps have only whole seconds, so such a short gap cannot be measured.
 		return "under 2 s"
 	}
 	return rules.FormatDuration(time.Duration(*term.GapSeconds) * time.Second)

@@ -86,8 +86,8 @@ func (a lockAssessor) shardSummary() *ShardSummary {
 // A shard is flapping if, within flappingWindow, it loses its owner more than maxShardOwnerChangesPerWindow times (as
 // in the Helm chart's alert), or its owner crashes more than maxShardOwnerCrashesPerWindow times.
 //
-// The limit for crashes is lower, because each crash adds a history entry for every shard of the pod. The history is
-// short, so it may never contain maxShardOwnerChangesPerWindow crashes of one shard.
+// The limit for crashes is lower, because each crash adds an entry to status.history for every shard of the pod. That
+// list has a limited length, so it may never contain maxShardOwnerChangesPerWindow crashes of one shard.
 const (
 	flappingWindow                = 10 * time.Minute
 	maxShardOwnerChangesPerWindow = 5

@@ -12,8 +12,8 @@ import (
 	"holdfast.dev/kubectl-holdfast/internal/rules"
 )
 
-// A snapshot is everything that the page renders at one instant. page/picture.js documents each JSON field, for both
-// this file and ./holdfast local.
+// A snapshot is everything that the page renders at one instant. page/picture.js documents each JSON field. The
+// local development server (the command "./holdfast local") writes the same format.
 type snapshot struct {
 	Now               time.Time            `json:"now"`
 	IsStale           bool                 `json:"old,omitempty"`

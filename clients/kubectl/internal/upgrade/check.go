@@ -59,7 +59,7 @@ func planImageChecks(pods []cluster.Pod, image string) []imageCheck {
 func (c imageCheck) manifest(name string, seconds int) cluster.Object {
 	pod, sidecar := c.modelPod, c.modelPod.Sidecar()
 	env := []cluster.Object{{"name": "HOLDFAST_POD", "value": name}, {"name": "HOLDFAST_INJECT_LABEL", "value": "false"}}
-	if savesLeasesInSharedMemory(pod) { // Only an image that can resume from shared memory accepts this value.
+	if savesLeasesInSharedMemory(pod) { // Add a setting that only an image that can resume leases from shared memory accepts.
 		env = append(env, cluster.Object{"name": "HOLDFAST_START", "value": "Immediately"})
 	}
 	return cluster.Object{

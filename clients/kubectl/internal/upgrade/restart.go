@@ -65,7 +65,7 @@ func detectSidecarFailure(before, current cluster.Pod, checkImageEvents func() e
 	old, status := before.SidecarStatus(), current.SidecarStatus()
 	hasEnded := status.State.Terminated != nil
 	switch {
-	case !before.IsSidecarRunning(): // The status may still be about the old image.
+	case !before.IsSidecarRunning(): // The old sidecar was not running either, so a failure in the status may be its own.
 		return nil
 	case hasEnded && status.ContainerID == old.ContainerID:
 		return checkImageEvents()
@@ -175,7 +175,9 @@ func (s step) checkPodRecoveredFromRestart(current cluster.Pod) error {
 		switch {
 		case isKept && takesPart && current.FencingToken(lock) != s.pod.FencingToken(lock):
 			return permanentError{lostLockError{lock, s.pod.FencingToken(lock)}}
-		case s.pod.StartsOnlyWhenHoldingLocks() && len(s.lostLocks) > 0: // It campaigns for its locks one at a time, so not all report yet.
+		case s.pod.StartsOnlyWhenHoldingLocks() && len(s.lostLocks) > 0:
+			// Require nothing here. A pod with the start policy WhenHeld reacquires its locks one at a time, so it may
+			// not be campaigning for this one yet.
 		case !takesPart && s.pod.HoldsOrCampaigns(lock):
 			return fmt.Errorf("the sidecar neither holds %s nor campaigns for it: %q", lock, current.LockCondition(lock).Message)
 		}

@@ -19,11 +19,15 @@ _MAX_EXPIRED_GRANTS_PER_CALL = 3  # A call fails after this many leases that had
 _MAX_KEYS_PER_CALL = 16  # The sidecar rejects a call with more keys.
 _MAX_CONCURRENT_CALLS_PER_KEY = 4
 _MAX_CONCURRENT_MULTI_KEY_CALLS_PER_KEY = 32
-_MAX_CALLS_IN_FLIGHT_WITHOUT_PROBE = 64  # Also the limit on concurrent probes (requests that do not wait).
+# With more calls in flight than this, a new call first sends a request that does not wait (a probe). This is also the
+# limit on concurrent probes.
+_MAX_CALLS_IN_FLIGHT_WITHOUT_PROBE = 64
 _QueueKind = Literal["timed_wait", "watch_holder", "multi_key", "final_attempt", "probe"]
-_random = random.SystemRandom()  # An application may give the global generator the same seed in all pods.
+# The source of retry jitter. It is not the global generator, which an application may seed identically in all pods.
+_random = random.SystemRandom()
 
-# The keys that the enclosing ``with`` blocks hold, with their terms. They reveal nested and reentrant calls.
+# The keys that the enclosing ``with`` blocks hold, with their terms. They show whether a nested call asks for a key
+# that its caller holds.
 _held_keys: ContextVar[tuple[tuple[str, Term], ...]] = ContextVar("holdfast", default=())
 
 
@@ -67,7 +71,7 @@ class KeyCall:
         self._waiter = Waiter(sidecar, min(len(set(names)), _MAX_KEYS_PER_CALL))
         self._started_at = 0.0
         self._holds_other_key = False  # The call comes from a block that holds another key.
-        self._is_non_waiting_request = False  # The request is a probe or a final attempt, so a refusal is not retried.
+        self._is_non_waiting_request = False  # The request does not wait for a held key, and is not retried.
         self._watches_holder = False  # The call has no wait, so it waits only until the holder renews or releases.
 
     def __enter__(self) -> Self:
@@ -139,7 +143,7 @@ class KeyCall:
         return term
 
     async def _acquire_through_queues(self) -> Term:
-        """Takes the call through the queues of its keys, and makes a final attempt if its wait ends there."""
+        """Takes the call through the queues of its keys, and still tries once if it times out there."""
         # Get the final-attempt queue now, although the call may never need it. A queue exists only while a call refers
         # to it, and this keeps its last refusal available while any call for these keys is in progress.
         final_queue = self._key_queue("final_attempt", tuple(self._qualified_key_ids), _MAX_CONCURRENT_CALLS_PER_KEY)
@@ -277,7 +281,9 @@ class KeyCall:
             await self._sidecar.sleep(_random.uniform(0, RETRY_DELAY))
         term = await self._acquire_with_retries({"waitFor": "vanished"})
         if now() < refusal.sent_at + refusal.body["retryAfterMs"] / 1000:
-            await term.release()  # The key came before the holder's lease expired, so the holder was alive.
+            # The key was granted before the holder's lease could expire, so a live holder has released it. A call with
+            # blocking=False must fail in that case, so give the key back.
+            await term.release()
             raise HeldError(refusal.body.get("detail"))
         return term
 
@@ -315,7 +321,8 @@ class KeyCall:
                     raise HeldError(response.body.get("detail"))
             elif not response.is_retryable() or elapsed >= max(self._wait, REQUEST_TIMEOUT):
                 raise response.error()
-            elif earlier or response.status:  # Retry a first connection error at once: an idle socket may be closed.
+            elif earlier or response.status:
+                # Back off, except after a first connection error, which may only mean that an idle socket was closed.
                 await self._sidecar.sleep(self._limiter.retry_delay())
         raise UnavailableError("each lease was over when its response came; raise leaseDuration")
 

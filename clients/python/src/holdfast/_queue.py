@@ -2,8 +2,9 @@
 
 Each call that waits in the sidecar occupies a connection and counts toward the pod's key limit. So a call takes a
 permit from the queue of each of its keys, reserves its share of the pod's keys, and only then sends its requests. If
-its wait ends in a queue, it makes one final attempt. ``KeyCall`` performs these steps. The design note is in the Java
-client's ``QueuedCall``, and clients/conformance/README.md has the rules and their tests.
+it times out in a queue, it still sends one request that does not wait (the final attempt). ``KeyCall`` performs these
+steps. The design note is in the Java client's ``QueuedCall``, and clients/conformance/README.md has the rules and their
+tests.
 
 This module uses no mutex, because under gevent or in a signal handler the same thread may already hold it. Instead each
 call changes only its own entries, idempotently. A race can only let a few extra calls through, which the sidecar then
@@ -32,7 +33,8 @@ _MAX_SHARED_PERMITS = 256  # The pool of extra permits from which all key queues
 # The part of the shared permits that only multi-key calls may use, so that they seldom queue behind a call that waits
 # for some other key.
 _SHARED_PERMITS_RESERVED_FOR_MULTI_KEY_CALLS = 64
-_MAX_PENDING_CANCELLATIONS = 4  # With this many cancellations in flight, new calls without priority must wait.
+# With this many cancel requests in flight, new calls wait, except those with priority, such as non-blocking ones.
+_MAX_PENDING_CANCELLATIONS = 4
 _random = random.SystemRandom()
 
 

@@ -15,7 +15,7 @@ class Validity:
     def __init__(self) -> None:
         self._shared_memory = memoryview(mmap.mmap(-1, 3 * 8)).cast("d")
         self._check_due_at = math.inf
-        # The total time by which expiry checks have been late since renewals became overdue.
+        # How long this process has been stalled since renewals became overdue: the total lateness of the expiry checks.
         self._accumulated_stall = 0.0
 
     @property

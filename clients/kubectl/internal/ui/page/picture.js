@@ -1,5 +1,6 @@
 // The JSON format of a snapshot, or "picture": everything that the page renders. The plugin writes it in ui/snapshot.go, and
-// ./holdfast local in WebUiLock.java. Times are RFC 3339 strings. An optional field is absent if it is empty or false.
+// the local development server (the command "./holdfast local") in WebUiLock.java. Times are RFC 3339 strings.
+// An optional field is absent if it is empty or false.
 
 /**
  * @typedef {object} Snapshot One line of the stream `pictures?namespace=`. One is sent after each change, and each second.
