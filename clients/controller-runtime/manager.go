@@ -72,13 +72,13 @@ func newManager(config *rest.Config, client *holdfast.Client, lock string, optio
 	if m.api.serverURL, _, err = rest.DefaultServerUrlFor(config); err != nil {
 		return nil, err
 	}
-	namespace := cmp.Or(options.LeaderElectionNamespace, ownNamespace())
+	namespace := cmp.Or(options.LeaderElectionNamespace, currentPodNamespace())
 	leaseURL := m.api.serverURL.JoinPath("apis/coordination.k8s.io/v1/namespaces", namespace, "leases", options.LeaderElectionID).String()
 	m.api.addProbeURL(leaseURL)
 	if hasLeaseName { // Without an explicit ID, a Lease with the lock's name belongs to another program.
 		m.composite = &compositeLock{
 			leases:   leaseClient{m.api.httpClient, leaseURL, max(timeUnit, timings.renewDeadline/2)},
-			identity: "holdfast.dev/" + ownNamespace() + "/" + lock,
+			identity: "holdfast.dev/" + currentPodNamespace() + "/" + lock,
 			timings:  timings,
 			log:      m.log.WithValues("lease", namespace+"/"+options.LeaderElectionID),
 		}
@@ -89,7 +89,7 @@ func newManager(config *rest.Config, client *holdfast.Client, lock string, optio
 	return m, nil
 }
 
-func ownNamespace() string {
+func currentPodNamespace() string {
 	name, _ := os.ReadFile("/var/run/secrets/kubernetes.io/serviceaccount/namespace")
 	return cmp.Or(strings.TrimSpace(string(name)), "default")
 }

@@ -11,9 +11,9 @@ import (
 	"github.com/holdfast-dev/holdfast/clients/go/internal/supervision"
 )
 
-// leaderEarlyReturnWarningThreshold is the run time below which a leader's work function causes a warning. Such a
+// minExpectedLeaderWorkDuration is the run time below which a leader's work function causes a warning. Such a
 // function has probably started a background task and returned, which gives up the leadership.
-const leaderEarlyReturnWarningThreshold = time.Second
+const minExpectedLeaderWorkDuration = time.Second
 
 // Lead campaigns for a lock of mode Leader, and runs work each time this call becomes the leader. Among all processes
 // in all pods that call it, one leads. After a hand-over or a lost lease, Lead campaigns again. It keeps retrying while
@@ -64,7 +64,7 @@ func (w *worker) runLeaderTerm(ctx context.Context, r response, work func(contex
 		}
 		w.client.release(t, w.newResignRequest(body))
 	}()
-	if !w.admitTerm(0, t) {
+	if !w.tryClaimFencingToken(0, t) {
 		return false, nil
 	}
 	polling, stop := context.WithCancel(context.WithoutCancel(ctx))
@@ -86,7 +86,7 @@ func (w *worker) runLeaderTerm(ctx context.Context, r response, work func(contex
 	case ctx.Err() != nil:
 	case err != nil: // Log the error too, because a caller that uses "go client.Lead(...)" discards it.
 		slog.Warn("this process no longer leads, because the work has failed", "lock", w.lock, "error", err)
-	case time.Since(startedAt) < leaderEarlyReturnWarningThreshold:
+	case time.Since(startedAt) < minExpectedLeaderWorkDuration:
 		w.earlyReturnWarning.Do(func() {
 			slog.Warn("the work has returned at once, so this process no longer leads; if it starts a scheduler or another task in the background, wait in the work until its context ends, and stop that task then", "lock", w.lock)
 		})

@@ -63,16 +63,16 @@ type term struct {
 	// accumulatedStall is how long this process has been stalled since renewals became overdue, measured as the total
 	// time by which expiryTimer has fired late.
 	accumulatedStall time.Duration
-	// workAfterExpiryWarningTimer logs a warning if the work is still running after the validity has expired.
-	workAfterExpiryWarningTimer *time.Timer
+	// workOutlivesLeaseWarningTimer logs a warning if the work is still running after the validity has expired.
+	workOutlivesLeaseWarningTimer *time.Timer
 	// lossErr is the reason why the work must stop, or nil while the lease is held.
 	lossErr    error
 	isReleased bool
 }
 
-// workAfterExpiryWarningDelay is how long work may keep running after its validity has expired before a warning is
+// workOutlivesLeaseWarningDelay is how long work may keep running after its validity has expired before a warning is
 // logged. After a process pause, the lease has already expired when the work first has a chance to notice.
-const workAfterExpiryWarningDelay = time.Second
+const workOutlivesLeaseWarningDelay = time.Second
 
 var (
 	errReleased    = fmt.Errorf("%w: its work has ended", ErrLost)
@@ -150,19 +150,19 @@ func (t *term) markLostLocked(reason error) {
 	if t.lossErr == nil {
 		t.lossErr = reason
 		t.cancel(reason)
-		t.scheduleWorkAfterExpiryWarningLocked()
+		t.warnIfWorkOutlivesLeaseLocked()
 	}
 }
 
-// scheduleWorkAfterExpiryWarningLocked logs a warning if the term is still not released shortly after its validity has
+// warnIfWorkOutlivesLeaseLocked logs a warning if the term is still not released shortly after its validity has
 // expired. The timer reschedules itself, because a hand-over keeps extending the validity while the work stops.
-func (t *term) scheduleWorkAfterExpiryWarningLocked() {
+func (t *term) warnIfWorkOutlivesLeaseLocked() {
 	left := t.deadline - clock.Now()
-	t.workAfterExpiryWarningTimer = time.AfterFunc(cmp.Or(max(left, 0), workAfterExpiryWarningDelay), func() {
+	t.workOutlivesLeaseWarningTimer = time.AfterFunc(cmp.Or(max(left, 0), workOutlivesLeaseWarningDelay), func() {
 		t.mu.Lock()
 		isReleased := t.isReleased
 		if !isReleased && left > 0 {
-			t.scheduleWorkAfterExpiryWarningLocked()
+			t.warnIfWorkOutlivesLeaseLocked()
 		}
 		t.mu.Unlock()
 		if !isReleased && left <= 0 {
@@ -277,8 +277,8 @@ func (c *Client) release(t *term, r request) (isConfirmed bool) {
 	t.mu.Lock()
 	t.lossErr, t.deadline, t.isReleased = cmp.Or(t.lossErr, errReleased), 0, true
 	t.expiryTimer.Stop()
-	if t.workAfterExpiryWarningTimer != nil {
-		t.workAfterExpiryWarningTimer.Stop()
+	if t.workOutlivesLeaseWarningTimer != nil {
+		t.workOutlivesLeaseWarningTimer.Stop()
 	}
 	t.mu.Unlock()
 	t.cancel(errReleased)

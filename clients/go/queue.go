@@ -124,7 +124,7 @@ type acquireFunc func(context.Context, keyRequest) (*term, response, error)
 func (c *callLimiter) acquire(ctx context.Context, k keyRequest, send acquireFunc) (result callOutcome) {
 	call := func() (o callOutcome) {
 		if o.err = c.reserveKeys(ctx, k); o.err == nil {
-			if o.term, o.response, o.err = c.sendNonWaitingFirstIfBusy(ctx, k, send); o.err != nil {
+			if o.term, o.response, o.err = c.tryWithoutWaitingFirstUnderLoad(ctx, k, send); o.err != nil {
 				c.freeKeys(k.keyCount())
 			}
 		}
@@ -157,12 +157,13 @@ func (c *callLimiter) acquire(ctx context.Context, k keyRequest, send acquireFun
 	return c.recordRefusalOrFailure(ctx, finalQueue, call())
 }
 
-// sendNonWaitingFirstIfBusy sends the call's acquire request. If many calls are in flight, it first sends a probe,
-// which is an acquire request that does not wait. It sends the waiting request only if the key turns out to be held.
+// tryWithoutWaitingFirstUnderLoad sends the call's acquire request. If many calls are in flight, it first sends a
+// probe, which is an acquire request that does not wait. It sends the waiting request only if the key turns out to be
+// held.
 //
 // The number of concurrent probes is limited, so that renewals and releases never queue behind many acquisitions.
 // Waiting requests are not limited here, because they cost the sidecar almost nothing.
-func (c *callLimiter) sendNonWaitingFirstIfBusy(ctx context.Context, k keyRequest, send acquireFunc) (*term, response, error) {
+func (c *callLimiter) tryWithoutWaitingFirstUnderLoad(ctx context.Context, k keyRequest, send acquireFunc) (*term, response, error) {
 	defer c.callsInFlight.Add(-1)
 	if c.callsInFlight.Add(1) <= maxCallsInFlightWithoutProbe || k.isTryWithKey || k.holdsOtherKey {
 		return send(ctx, k)

@@ -163,7 +163,7 @@ func (s *shardRunner) applyResponse(ctx context.Context, r response) {
 			task.backoff, task.failedAt = last.backoff, last.failedAt
 		}
 		s.lastTaskByShard[number] = task
-		mayStart := s.admitTerm(number, t)
+		mayStart := s.tryClaimFencingToken(number, t)
 		go func() {
 			if mayStart {
 				s.runRounds(task)

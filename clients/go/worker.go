@@ -28,10 +28,10 @@ type processWideLockState struct {
 // processWideLockStates maps the URL of a lock to its *processWideLockState.
 var processWideLockStates sync.Map
 
-// admitTerm records the term's fencing token, and reports whether work may start under it. Each token is accepted
-// only once, because the resign request for a used token may still be in flight, and would release the lock while new
-// work runs.
-func (c *processWideLockState) admitTerm(slot int, t *term) bool {
+// tryClaimFencingToken records the term's fencing token, and reports whether work may start under it. Each token is
+// accepted only once, because the resign request for a used token may still be in flight, and would release the lock
+// while new work runs.
+func (c *processWideLockState) tryClaimFencingToken(slot int, t *term) bool {
 	isNew := c.lastFencingTokenByShard[slot] != t.token
 	c.lastFencingTokenByShard[slot] = t.token
 	return isNew && t.check() == nil && t.ctx.Err() == nil

@@ -186,7 +186,7 @@ export class KeyCall {
       // was refused since this call began, the holder is alive. If one failed after this call's retry deadline, the
       // sidecar is unavailable.
       if (queue.lastRefusal && queue.lastRefusal.endedAt >= this.#startedAt) return undefined;
-      if (queue.lastFailure && queue.lastFailure.endedAt >= this.#retryDeadline(options)) this.#throwCopyOfEarlierCallsError(queue.lastFailure);
+      if (queue.lastFailure && queue.lastFailure.endedAt >= this.#retryDeadline(options)) this.#failWithErrorOfEarlierCall(queue.lastFailure);
       return await this.#reserveKeysAndSend(options, queue);
     } finally {
       withPermit.forEach((queue) => queue.releasePermit());
@@ -203,7 +203,7 @@ export class KeyCall {
     if (!(await finalQueue.acquirePermit(Math.max(this.#retryDeadline(options), endedAt + 1000), options.signal))) throw overloadErrorOrAbortReason(options.signal);
     try {
       const refusal = finalQueue.lastRefusal;
-      if (refusal && refusal.response.sentAt >= Math.max(this.#startedAt, endedAt - RETRY_DELAY_MS)) this.#throwCopyOfEarlierCallsError(refusal);
+      if (refusal && refusal.response.sentAt >= Math.max(this.#startedAt, endedAt - RETRY_DELAY_MS)) this.#failWithErrorOfEarlierCall(refusal);
       this.#isNonWaitingRequest = true;
       return await this.#reserveKeysAndSend(options, finalQueue);
     } finally {
@@ -211,7 +211,7 @@ export class KeyCall {
     }
   }
 
-  #throwCopyOfEarlierCallsError({ error, response }: FailedOutcome): never {
+  #failWithErrorOfEarlierCall({ error, response }: FailedOutcome): never {
     this.#lastResponse = response;
     throw error instanceof HeldError ? new HeldError(error.message) : new UnavailableError((error as Error).message);
   }
@@ -226,7 +226,7 @@ export class KeyCall {
     try {
       await this.#limiter.reserveKeys(this.#keyCount, this.#holdsOtherKey || !!options.ifAvailable, this.#retryDeadline(options), options.signal);
       hasReservation = true;
-      return await (options.ifAvailable ? this.#tryAcquire(options) : this.#sendProbingFirstIfManyCallsInFlight(options));
+      return await (options.ifAvailable ? this.#tryAcquire(options) : this.#tryWithoutWaitingFirstUnderLoad(options));
     } catch (error) {
       if (hasReservation) this.#limiter.freeKeys(this.#keyCount);
       if (queue && !options.signal?.aborted) {
@@ -243,17 +243,17 @@ export class KeyCall {
    * only after a refusal. Probes are limited, so that renewals and releases never queue behind many acquisitions. Requests
    * that wait for a held key cost the sidecar almost nothing, and are not limited here.
    */
-  async #sendProbingFirstIfManyCallsInFlight(options: KeyOptions): Promise<Acquisition> {
+  async #tryWithoutWaitingFirstUnderLoad(options: KeyOptions): Promise<Acquisition> {
     try {
       const needsProbe = ++this.#limiter.callsInFlight > MAX_CALLS_IN_FLIGHT_BEFORE_PROBING && !this.#holdsOtherKey;
-      return (needsProbe ? await this.#sendNonWaitingAcquireProbe(options) : undefined) ?? (await this.#acquireWithRetries(options));
+      return (needsProbe ? await this.#tryAcquireWithoutWaiting(options) : undefined) ?? (await this.#acquireWithRetries(options));
     } finally {
       this.#limiter.callsInFlight--;
     }
   }
 
   /** Sends a non-waiting request. Returns undefined if it was refused and the call must send its waiting request. */
-  async #sendNonWaitingAcquireProbe(options: KeyOptions): Promise<Acquisition | undefined> {
+  async #tryAcquireWithoutWaiting(options: KeyOptions): Promise<Acquisition | undefined> {
     const isFinalAttempt = this.#isNonWaitingRequest;
     const queue = this.#joinQueue("probe", "", MAX_CALLS_IN_FLIGHT_BEFORE_PROBING);
     const hasPermit = await queue.acquirePermit(Math.max(this.#retryDeadline(options), now() + 1000), options.signal);

@@ -9,7 +9,7 @@ import type { Worker } from "./worker.js";
  * A leader's work function that returns faster than this causes a warning. It has probably started a background task
  * and returned, which gives up the leadership.
  */
-const EARLY_RETURN_WARNING_THRESHOLD_MS = 1000;
+const MIN_EXPECTED_LEADER_WORK_DURATION_MS = 1000;
 
 /** Implements `Holdfast.lead`: campaigns and runs the work until it settles during a term or the signal aborts. */
 export async function lead<T>(worker: Worker, work: Work<Lease, T>, signal?: AbortSignal): Promise<T> {
@@ -24,11 +24,11 @@ export async function lead<T>(worker: Worker, work: Work<Lease, T>, signal?: Abo
     const term = new Term(sidecar, lock, response, response.sentAt, signal);
     const polling = new AbortController();
     try {
-      if (worker.admitTerm(0, term)) {
+      if (worker.tryClaimFencingToken(0, term)) {
         void pollDuringTerm(worker, term, polling.signal);
         const startedAt = now();
         const result = await work(term.newLease(lock, "", response.slot));
-        if (term.mayWork() && now() - startedAt < EARLY_RETURN_WARNING_THRESHOLD_MS) {
+        if (term.mayWork() && now() - startedAt < MIN_EXPECTED_LEADER_WORK_DURATION_MS) {
           const advice = "wait in the work until the lease's signal aborts, and stop that task then";
           worker.warnOnce(`the work has returned at once, so this process no longer leads; if it starts a scheduler or another task in the background, ${advice}`);
         }

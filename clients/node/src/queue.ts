@@ -133,10 +133,10 @@ export class CallLimiter {
     }
     const sleeper = new Sleeper();
     const waiters = (hasPriority ? this.#priorityWaiters : this.#regularWaiters).set(sleeper, keys);
-    this.#admitWaiters();
+    this.#grantWaitingReservations();
     if (await waitUntilDequeued(waiters, sleeper, deadline, signal)) return;
     this.#heldRequestedOrWaitingKeyCount -= keys;
-    this.#admitWaiters();
+    this.#grantWaitingReservations();
     throw overloadErrorOrAbortReason(signal);
   }
 
@@ -156,7 +156,7 @@ export class CallLimiter {
   freeKeys(keys: number): void {
     this.#heldOrRequestedKeyCount -= keys;
     this.#heldRequestedOrWaitingKeyCount -= keys;
-    this.#admitWaiters();
+    this.#grantWaitingReservations();
   }
 
   /**
@@ -167,16 +167,16 @@ export class CallLimiter {
     return Math.max(RETRY_DELAY_MS, this.#heldOrRequestedKeyCount) * (0.5 + Math.random());
   }
 
-  #admitWaiters(): void {
-    if (this.#admitInOrder(this.#priorityWaiters, MAX_HELD_OR_REQUESTED_KEYS_PER_POD) && this.#pendingCancellationCount < MAX_PENDING_CANCELLATIONS) {
-      this.#admitInOrder(this.#regularWaiters, MAX_HELD_OR_REQUESTED_KEYS_PER_POD - KEYS_RESERVED_FOR_PRIORITY_CALLS);
+  #grantWaitingReservations(): void {
+    if (this.#grantReservationsInOrder(this.#priorityWaiters, MAX_HELD_OR_REQUESTED_KEYS_PER_POD) && this.#pendingCancellationCount < MAX_PENDING_CANCELLATIONS) {
+      this.#grantReservationsInOrder(this.#regularWaiters, MAX_HELD_OR_REQUESTED_KEYS_PER_POD - KEYS_RESERVED_FOR_PRIORITY_CALLS);
     }
   }
 
   /**
    * Lets waiting calls proceed in FIFO order while their keys fit into the limit. Returns whether no waiter is left.
    */
-  #admitInOrder(waiters: Map<Sleeper, number>, limit: number): boolean {
+  #grantReservationsInOrder(waiters: Map<Sleeper, number>, limit: number): boolean {
     for (const [sleeper, keys] of waiters) {
       if (this.#heldOrRequestedKeyCount + keys > limit) return false;
       this.#heldOrRequestedKeyCount += keys;

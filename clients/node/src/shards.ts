@@ -62,7 +62,7 @@ export class ShardRunner {
     const { shard: number, shardSelector: selector } = grant;
     const term = new Term(this.worker.sidecar, `shard ${number} of ${this.worker.lock}`, grant, sentAt, this.#stopController.signal);
     this.#runningTermsByShard.set(number, term);
-    if (this.worker.admitTerm(number, term)) {
+    if (this.worker.tryClaimFencingToken(number, term)) {
       const lease = term.newLease(this.worker.lock, "", number);
       await this.#runRounds(term, { ...lease, number, of, selector, owns: (key) => shardOf(key, of) === number });
     }

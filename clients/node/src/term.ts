@@ -66,7 +66,7 @@ export class Term {
   #markLost(reason: string): void {
     if (this.#lossError) return;
     this.#lossError = new LeaseLostError(`the lease was lost: ${reason}`);
-    this.#scheduleWorkOutlivesLeaseWarning(this.#lossError);
+    this.#warnIfWorkOutlivesLease(this.#lossError);
     this.#workAbortController.abort(this.#lossError);
   }
 
@@ -74,13 +74,13 @@ export class Term {
    * Logs a warning if the term is still not released shortly after its validity has expired. The timer reschedules
    * itself, because a hand-over keeps extending the validity while the work stops.
    */
-  #scheduleWorkOutlivesLeaseWarning(lost: LeaseLostError): void {
+  #warnIfWorkOutlivesLease(lost: LeaseLostError): void {
     const advice = "pass the lease's signal to each step, or stop the work when it aborts";
     const warn = (): void =>
       console.warn(`holdfast: ${this.name}: the work still runs, and another pod may do the same now (${lost.message}); ${advice}`);
     const leftMs = this.validForMs();
     this.#workOutlivesLeaseWarningTimer = leftMs > 0
-      ? setTimeout(() => this.#scheduleWorkOutlivesLeaseWarning(lost), leftMs)
+      ? setTimeout(() => this.#warnIfWorkOutlivesLease(lost), leftMs)
       : setTimeout(warn, WORK_OUTLIVES_LEASE_WARNING_DELAY_MS);
   }
 

@@ -87,7 +87,7 @@ export class Worker {
    * Records the term's fencing token, and returns whether work may start under it. Work starts only once per token: the
    * resign request for a used token may still be in flight, and would release the lock while new work runs.
    */
-  admitTerm(shard: number, term: Term): boolean {
+  tryClaimFencingToken(shard: number, term: Term): boolean {
     const isNew = this.lockState.lastFencingTokenByShard.get(shard) !== term.token;
     this.lockState.lastFencingTokenByShard.set(shard, term.token);
     return isNew && term.mayWork();

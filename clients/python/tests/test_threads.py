@@ -261,7 +261,7 @@ def test_anyio_job_of_an_unknown_shape_keeps_the_lock(locks, monkeypatch, caplog
 
 
 def rename_contexts(monkeypatch):
-    monkeypatch.setattr("holdfast._stacks._find_bound_object", lambda _: None)
+    monkeypatch.setattr("holdfast._stacks._find_receiver_of_bound_method", lambda _: None)
 
 
 def rename_futures(monkeypatch):

@@ -51,10 +51,10 @@ func setup(mgr ctrl.Manager, work func(context.Context)) error {
 	}))
 }
 
-// setupWorkThatNeedsExitAtTermEnd adds work that is only correct if the process exits when its term ends: timers that
+// addWorkThatOutlivesTerm adds work that is only correct if the process exits when its term ends: timers that
 // ignore their context, and a webhook that reads the controller's memory. The time of the process's first step
 // identifies its term in the log.
-func setupWorkThatNeedsExitAtTermEnd(mgr ctrl.Manager, step func(term int64)) error {
+func addWorkThatOutlivesTerm(mgr ctrl.Manager, step func(term int64)) error {
 	term := sync.OnceValue(func() int64 { return time.Now().UnixMicro() })
 	repeat := func() {
 		for range time.Tick(100 * time.Millisecond) {
@@ -125,7 +125,7 @@ func main() {
 			})
 		}))
 	} else {
-		exitOnError(setupWorkThatNeedsExitAtTermEnd(mgr, step))
+		exitOnError(addWorkThatOutlivesTerm(mgr, step))
 	}
 	exitOnError(mgr.AddHealthzCheck("healthz", healthz.Ping))
 	exitOnError(mgr.AddReadyzCheck("readyz", healthz.Ping))

@@ -75,7 +75,7 @@ func readStateFile(path string) (s *supervisorState, savedAt time.Time, err erro
 	return s, info.ModTime(), json.NewDecoder(file).Decode(s)
 }
 
-var errSecondSupervisor = errors.New("another holdfast-run of this pod")
+var errSupervisorAlreadyRunning = errors.New("another holdfast-run of this pod")
 
 // lockAndLoadState takes an exclusive flock on the state file, and loads the state. The flock allows only one
 // supervisor per pod for each lock or key, because a second one would resign while the first one's program is running.
@@ -92,7 +92,7 @@ func lockAndLoadState(o options) (*supervisorState, error) {
 		return nil, explainStateFileError(path, err)
 	}
 	if err := syscall.Flock(int(lock.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); errors.Is(err, syscall.EWOULDBLOCK) {
-		return nil, fmt.Errorf("%w uses %s; wait until it has ended, or give each program its own lock or key", errSecondSupervisor, o.lock)
+		return nil, fmt.Errorf("%w uses %s; wait until it has ended, or give each program its own lock or key", errSupervisorAlreadyRunning, o.lock)
 	} else if err != nil {
 		return nil, fmt.Errorf("cannot lock %s: %w", path, err)
 	}

@@ -69,8 +69,8 @@ func supervise(o options, programPath string, abort func(int, error)) (int, erro
 	if s.state, err = lockAndLoadState(o); err == nil {
 		err = becomeSubreaper()
 	}
-	if o.noWait && errors.Is(err, errSecondSupervisor) {
-		return exitCodeKeyHeld, fmt.Errorf("the program does not start, because %w uses the key %s of %s", errSecondSupervisor, o.key, o.lock)
+	if o.noWait && errors.Is(err, errSupervisorAlreadyRunning) {
+		return exitCodeKeyHeld, fmt.Errorf("the program does not start, because %w uses the key %s of %s", errSupervisorAlreadyRunning, o.key, o.lock)
 	} else if err != nil {
 		return exitCodeSupervisorFailure, err
 	}
@@ -155,13 +155,13 @@ func (s *supervisor) acquireAndRun(ctx context.Context) (r *runResult, err error
 			s.state.WasKilled = false
 			r = s.runProgram(ctx, lease)
 		}
-		s.copyLastRunOutcomeToReport()
+		s.copyLastRunOutcomeToSidecarReport()
 		if s.keepFor != nil && (r == nil || r.code != 0 || r.isInterrupted || r.isPodTerminating) {
 			return errJobIncomplete
 		}
 		return nil
 	}
-	s.copyLastRunOutcomeToReport()
+	s.copyLastRunOutcomeToSidecarReport()
 	switch {
 	case s.key == "":
 		err = holdfast.New().Lead(ctx, s.lock, work)
@@ -179,9 +179,9 @@ func (s *supervisor) acquireAndRun(ctx context.Context) (r *runResult, err error
 	return r, err
 }
 
-// copyLastRunOutcomeToReport copies the saved outcome of the last run to the report that the client sends to the
+// copyLastRunOutcomeToSidecarReport copies the saved outcome of the last run to the report that the client sends to the
 // sidecar.
-func (s *supervisor) copyLastRunOutcomeToReport() {
+func (s *supervisor) copyLastRunOutcomeToSidecarReport() {
 	s.report.WasKilled.Store(s.state.WasKilled)
 	s.report.LastStartFailed.Store(s.state.HasFailed)
 }
@@ -282,7 +282,7 @@ func (s *supervisor) watchProgram(ctx context.Context, lease holdfast.Lease, p *
 			continue
 		}
 		if s.state.IsStarting && !schedule.isStopping && clock.Now()-s.state.StartedAt >= startupPeriod {
-			s.recordStartupSuccessOrUnready()
+			s.markProgramStartedOrUnready()
 		}
 		select {
 		// Wake up regularly, because timers stop while the host is suspended.
@@ -305,13 +305,13 @@ func (s *supervisor) watchProgram(ctx context.Context, lease holdfast.Lease, p *
 	return r
 }
 
-// recordStartupSuccessOrUnready records the program's start as successful, and is called once startupPeriod has passed.
+// markProgramStartedOrUnready records the program's start as successful, and is called once startupPeriod has passed.
 // If the program has not passed the lock's health check (spec.appHealth) yet, it makes the readiness probe fail
 // instead. That stops the rollout of a version that hangs at startup.
-func (s *supervisor) recordStartupSuccessOrUnready() {
+func (s *supervisor) markProgramStartedOrUnready() {
 	if !s.report.AwaitsFirstHealthPass.Load() {
 		s.state.IsStarting, s.state.IsLate, s.state.HasFailed = false, false, false
-		s.copyLastRunOutcomeToReport()
+		s.copyLastRunOutcomeToSidecarReport()
 		s.saveStateOrAbort()
 	} else if !s.state.IsLate {
 		s.state.IsLate = true

@@ -93,7 +93,7 @@ func (a API) SetSidecarImage(pod Pod, image TargetImage, dryRun bool) error {
 	var patch []Object
 	if !dryRun {
 		patch = append(patch, Object{"op": "replace", "path": "/metadata/resourceVersion", "value": pod.Metadata.ResourceVersion})
-		patch = append(patch, cannotResumeLeasesAnnotationPatch(pod, image)...)
+		patch = append(patch, patchForCannotResumeAnnotation(pod, image)...)
 	}
 	return a.patchPod(pod, jsonPatch, append(patch, imagePatch(pod, image.Name)), dryRun)
 }
@@ -106,10 +106,10 @@ type TargetImage struct {
 	CannotResumeLeases bool
 }
 
-// cannotResumeLeasesAnnotationPatch returns the JSON patch that sets or removes the annotation
+// patchForCannotResumeAnnotation returns the JSON patch that sets or removes the annotation
 // holdfast.dev/cannot-resume, which names an image that cannot resume saved leases. An annotation from an earlier
 // upgrade must be removed, because the image tag in it may point to another image by now.
-func cannotResumeLeasesAnnotationPatch(pod Pod, image TargetImage) []Object {
+func patchForCannotResumeAnnotation(pod Pod, image TargetImage) []Object {
 	const annotation = "holdfast.dev/cannot-resume"
 	path := "/metadata/annotations/" + strings.ReplaceAll(annotation, "/", "~1")
 	_, isSet := pod.Metadata.Annotations[annotation]

@@ -17,7 +17,7 @@ func TestOnlyAnImageThatCannotResumeIsNamedInThePod(t *testing.T) {
 		"cannot resume":  {annotated, TargetImage{Name: "v0", CannotResumeLeases: true}, []Object{{"op": "add", "path": path, "value": "v0"}}},
 		"resumes by now": {annotated, TargetImage{Name: "latest"}, []Object{{"op": "remove", "path": path}}},
 	} {
-		if got := cannotResumeLeasesAnnotationPatch(test.pod, test.image); !reflect.DeepEqual(got, test.want) {
+		if got := patchForCannotResumeAnnotation(test.pod, test.image); !reflect.DeepEqual(got, test.want) {
 			t.Errorf("%s: got %v, want %v", name, got, test.want)
 		}
 	}

@@ -29,8 +29,10 @@ type ManagedFields struct {
 	}
 }
 
-func (m ManagedFields) ownsSuspend() bool  { return m.FieldsV1.Spec.Suspend != nil }
-func (m ManagedFields) ownsHandOver() bool { return m.FieldsV1.Metadata.Annotations.HandOver != nil }
+func (m ManagedFields) managesSuspendField() bool { return m.FieldsV1.Spec.Suspend != nil }
+func (m ManagedFields) managesHandOverAnnotation() bool {
+	return m.FieldsV1.Metadata.Annotations.HandOver != nil
+}
 
 // deployTool names the tool, such as Flux or Helm, that applies these fields from a manifest. It returns "" for a
 // one-off change, such as one by kubectl edit.
@@ -63,7 +65,7 @@ func (l Lock) patchFieldManager() string {
 // ToolRevertingSuspend names the deployment tool, such as Flux or Helm, whose next apply would revert this value of
 // spec.suspend, because its manifest has the opposite value. It returns "" if there is none.
 func (l Lock) ToolRevertingSuspend(suspend bool) string {
-	if tool := l.deployToolOfFirstMatchingManager(ManagedFields.ownsSuspend); tool != "" && l.Spec.Suspend != suspend {
+	if tool := l.findDeployToolByFieldManager(ManagedFields.managesSuspendField); tool != "" && l.Spec.Suspend != suspend {
 		return tool
 	} else if applied := l.lastApplied().Spec.Suspend; applied != nil && *applied != suspend {
 		return l.clientSideApplyTool()
@@ -74,7 +76,7 @@ func (l Lock) ToolRevertingSuspend(suspend bool) string {
 // ToolRevertingHandOver names the deployment tool whose manifest sets the annotation holdfast.dev/hand-over, and so
 // would overwrite a request. It returns "" if there is none.
 func (l Lock) ToolRevertingHandOver() string {
-	if tool := l.deployToolOfFirstMatchingManager(ManagedFields.ownsHandOver); tool != "" {
+	if tool := l.findDeployToolByFieldManager(ManagedFields.managesHandOverAnnotation); tool != "" {
 		return tool
 	} else if l.lastApplied().Metadata.Annotations[HandOverAnnotation] != "" {
 		return l.clientSideApplyTool()
@@ -82,7 +84,7 @@ func (l Lock) ToolRevertingHandOver() string {
 	return ""
 }
 
-func (l Lock) deployToolOfFirstMatchingManager(matches func(ManagedFields) bool) string {
+func (l Lock) findDeployToolByFieldManager(matches func(ManagedFields) bool) string {
 	for _, entry := range l.Metadata.ManagedFields {
 		if matches(entry) && entry.deployTool() != "" {
 			return entry.deployTool()
@@ -93,7 +95,7 @@ func (l Lock) deployToolOfFirstMatchingManager(matches func(ManagedFields) bool)
 
 // clientSideApplyTool names the tool that wrote the last-applied-configuration annotation: Argo CD or kubectl.
 func (l Lock) clientSideApplyTool() string {
-	if tool := l.deployToolOfFirstMatchingManager(func(m ManagedFields) bool { return strings.HasPrefix(m.Manager, "argocd") }); tool != "" {
+	if tool := l.findDeployToolByFieldManager(func(m ManagedFields) bool { return strings.HasPrefix(m.Manager, "argocd") }); tool != "" {
 		return tool
 	}
 	return "kubectl"
@@ -119,5 +121,5 @@ func (l Lock) fluxWouldEndPause() bool {
 	entries := l.Metadata.ManagedFields
 	return l.Spec.Suspend &&
 		slices.ContainsFunc(entries, func(m ManagedFields) bool { return m.Manager == fluxKustomizeFieldManager }) &&
-		!slices.ContainsFunc(entries, func(m ManagedFields) bool { return m.ownsSuspend() && !strings.HasPrefix(m.Manager, "kubectl") })
+		!slices.ContainsFunc(entries, func(m ManagedFields) bool { return m.managesSuspendField() && !strings.HasPrefix(m.Manager, "kubectl") })
 }

@@ -10,9 +10,9 @@ import (
 // HandOverAnnotation is the annotation on a lock that requests a hand-over to a cluster.
 const HandOverAnnotation = "holdfast.dev/hand-over"
 
-// remoteClusterTermEndMessage is the message that the operator writes into the history when another cluster's term has
-// ended.
-const remoteClusterTermEndMessage = "the lock's history in that cluster says why"
+// messageForTermEndedInOtherCluster is the message that the operator writes into the history when another cluster's
+// term has ended.
+const messageForTermEndedInOtherCluster = "the lock's history in that cluster says why"
 
 // ClusterStatus is the state of one cluster that shares a multi-cluster lock.
 type ClusterStatus struct {
@@ -27,9 +27,9 @@ func (l Lock) IsMultiCluster() bool {
 	return l.Status.Cluster != ""
 }
 
-// IsRemoteStateUnknown reports whether the status of a multi-cluster lock lists neither clusters nor holders, as when
-// the operator cannot read a Redis quorum. Another cluster may then hold or pause the lock unnoticed.
-func (l Lock) IsRemoteStateUnknown() bool {
+// IsStateOfOtherClustersUnknown reports whether the status of a multi-cluster lock lists neither clusters nor holders,
+// as when the operator cannot read a Redis quorum. Another cluster may then hold or pause the lock unnoticed.
+func (l Lock) IsStateOfOtherClustersUnknown() bool {
 	return l.IsMultiCluster() && len(l.Status.Clusters) == 0 && len(l.Holders()) == 0
 }
 
@@ -56,7 +56,7 @@ func (l Lock) ClusterOf(term Term) string {
 	holder, _ := l.RemoteHolder()
 	// Also check the remote holder and the term's message, because the list of clusters is empty without a Redis
 	// quorum, and lacks clusters that were removed.
-	if name := term.Pod[dot+1:]; slices.Contains(l.ClusterNames(), name) || term.Pod == holder.Pod || term.Message == remoteClusterTermEndMessage {
+	if name := term.Pod[dot+1:]; slices.Contains(l.ClusterNames(), name) || term.Pod == holder.Pod || term.Message == messageForTermEndedInOtherCluster {
 		return name
 	}
 	return l.Status.Cluster

@@ -9,9 +9,9 @@ import (
 	"time"
 )
 
-// IsUneditedPerNamespaceSet reports whether this is the dedicated node set that the operator has created for a
+// IsOperatorCreatedAndUnedited reports whether this is the dedicated node set that the operator has created for a
 // namespace, and nobody has changed its spec since.
-func (s NodeSet) IsUneditedPerNamespaceSet() bool {
+func (s NodeSet) IsOperatorCreatedAndUnedited() bool {
 	return s.Metadata.Labels["holdfast.dev/nodes"] == "own" && s.Metadata.Name == "own" && s.Metadata.Generation == 1
 }
 

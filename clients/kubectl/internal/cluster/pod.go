@@ -196,9 +196,9 @@ func (p Pod) ApplicationHasStarted() bool {
 		})
 }
 
-// HasLockWaitInitContainer reports whether the pod has the init container holdfast-wait. Without it, only the sidecar's
-// startup probe keeps the application from starting before the pod holds its locks.
-func (p Pod) HasLockWaitInitContainer() bool {
+// HasInitContainerThatAwaitsLocks reports whether the pod has the init container holdfast-wait. Without it, only the
+// sidecar's startup probe keeps the application from starting before the pod holds its locks.
+func (p Pod) HasInitContainerThatAwaitsLocks() bool {
 	return slices.ContainsFunc(p.Spec.InitContainers, func(c Container) bool { return c.Name == waitContainerName })
 }
 

@@ -60,21 +60,21 @@ func (p Pod) SidecarLacksCPU(lock string) bool {
 
 // ReportsContainersNotRunning reports whether the sidecar says that the pod's containers do not run.
 func (p Pod) ReportsContainersNotRunning(lock string) bool {
-	return p.lockConditionMessageHasFlag(lock, "failing")
+	return p.hasFlagInLockCondition(lock, "failing")
 }
 
 // HasNeverPolled reports whether the sidecar says that the application has never polled it for the lock.
 func (p Pod) HasNeverPolled(lock string) bool {
-	return p.lockConditionMessageHasFlag(lock, "never asked")
+	return p.hasFlagInLockCondition(lock, "never asked")
 }
 
 // IsPolling reports whether the sidecar says that the application is currently polling for the lock, through a client
 // library's worker or with plain requests.
-func (p Pod) IsPolling(lock string) bool { return p.lockConditionMessageHasFlag(lock, "asking") }
+func (p Pod) IsPolling(lock string) bool { return p.hasFlagInLockCondition(lock, "asking") }
 
-// lockConditionMessageHasFlag reports whether the message of the pod's lock condition has a flag. The flag's words must
+// hasFlagInLockCondition reports whether the message of the pod's lock condition has a flag. The flag's words must
 // match a ConditionMessage.Flag in the Java module contract. Older sidecars do not write the newer flags.
-func (p Pod) lockConditionMessageHasFlag(lock, words string) bool {
+func (p Pod) hasFlagInLockCondition(lock, words string) bool {
 	return strings.Contains(", "+p.LockCondition(lock).Message, ", "+words+", ")
 }
 

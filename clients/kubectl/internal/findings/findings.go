@@ -113,7 +113,7 @@ func Read(api cluster.API, clock survey.Clock, scope cluster.Scope, pods survey.
 	r.checkHelmValues(api, installed.operators)
 	image := r.checkInstallation(webhookAPI, installed)
 	r.checkNodeSets()
-	r.addHelmImpactToDefaultNodeSetFindings()
+	r.flagFindingsThatBlockHelmValues()
 	r.checkWarningEvents(warnings, warningsErr)
 	r.checkPerNamespaceNodeSets(installed.operators)
 	r.checkLocks()

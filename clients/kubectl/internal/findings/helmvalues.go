@@ -98,9 +98,9 @@ func (r *Report) whyReplicaIsStuck(pod cluster.Pod) string {
 	return ""
 }
 
-// addHelmImpactToDefaultNodeSetFindings updates the existing findings about the default RedisNodeSet if their cause
+// flagFindingsThatBlockHelmValues updates the existing findings about the default RedisNodeSet if their cause
 // also keeps a Helm value from taking effect. It extends the message, or turns the finding into a Fault.
-func (r *Report) addHelmImpactToDefaultNodeSetFindings() {
+func (r *Report) flagFindingsThatBlockHelmValues() {
 	for _, set := range r.NodeSets {
 		if set.Metadata.Name != cluster.DefaultNodeSetName {
 			continue

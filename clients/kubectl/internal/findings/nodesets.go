@@ -55,7 +55,7 @@ func (r *Report) checkPerNamespaceNodeSets(operators []cluster.Deployment) {
 	}
 	wanted, isKnown := operators[0].PerNamespaceSetTemplate()
 	for _, set := range r.NodeSets {
-		if fields := set.FieldsDifferingFrom(wanted); isKnown && set.IsUneditedPerNamespaceSet() && len(fields) > 0 {
+		if fields := set.FieldsDifferingFrom(wanted); isKnown && set.IsOperatorCreatedAndUnedited() && len(fields) > 0 {
 			f := r.addNodeSetFinding(Remark, set, "the chart's values reach this set only when it is created, so it lacks the current clusterNodeSet."+
 				strings.Join(fields, ", clusterNodeSet."))
 			f.NextStep = "kubectl -n " + set.Metadata.Namespace + " edit rns " + set.Metadata.Name

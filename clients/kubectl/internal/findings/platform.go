@@ -47,7 +47,7 @@ func (r *Report) checkKubelets(api cluster.API, pods []cluster.Pod) {
 			"Upgrade to 1.35.4 or later; see docs/install.md#kubernetes-versions")
 	}
 	for _, pod := range pods {
-		if pod.StartsOnlyWhenHoldingLocks() && !pod.HasLockWaitInitContainer() && !pod.ApplicationHasStarted() && isVersionAtLeast(versions[pod.Spec.NodeName], "1.35.4") {
+		if pod.StartsOnlyWhenHoldingLocks() && !pod.HasInitContainerThatAwaitsLocks() && !pod.ApplicationHasStarted() && isVersionAtLeast(versions[pod.Spec.NodeName], "1.35.4") {
 			r.addPodFinding(Fault, pod, "it lacks the init container holdfast-wait, so a restart of its kubelet would start it without its lock",
 				"Create it again; see docs/install.md#kubernetes-versions").addLocksOf(pod)
 		}

@@ -53,7 +53,7 @@ func (r *Report) CheckPorts(api cluster.API, locks []cluster.Lock) {
 func (r *Report) endpointsWithoutReadinessProbe(lock cluster.Lock) (endpoints []endpoint) {
 	for _, pod := range r.LockSnapshot(lock).Pods {
 		term, holds := lock.TermOf(pod.Metadata.Name)
-		if !holds || !pod.IsConditionTrue("Ready") || pod.IsTerminatingOrFinished() || r.Now.Sub(term.Since) < rules.NewHolderPortOpenGracePeriod(lock) {
+		if !holds || !pod.IsConditionTrue("Ready") || pod.IsTerminatingOrFinished() || r.Now.Sub(term.Since) < rules.GracePeriodForHolderToOpenPorts(lock) {
 			continue
 		}
 		for _, port := range lock.Spec.Exposure.Service.Ports {

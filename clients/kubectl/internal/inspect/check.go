@@ -15,9 +15,9 @@ import (
 	"holdfast.dev/kubectl-holdfast/internal/text"
 )
 
-// checkCommandWebhookProbeTimeout is how long the check command waits for the webhook. It exceeds the longest webhook
+// webhookTimeoutForCheckCommand is how long the check command waits for the webhook. It exceeds the longest webhook
 // timeout that Kubernetes allows.
-const checkCommandWebhookProbeTimeout = time.Minute
+const webhookTimeoutForCheckCommand = time.Minute
 
 // NewCheckCommand returns the command "kubectl holdfast check".
 func NewCheckCommand(session *cli.Session) *cobra.Command {
@@ -39,7 +39,7 @@ Exit codes: 0 nothing that was checked needs you; 1 something does.`,
 	}
 	output, selector := session.AddOutputFlags(command, "findings", findingNameTemplate), cli.AddSelectorFlag(command, "locks")
 	command.RunE = session.WithConnection(func(context.Context, []string) error {
-		report, err := findings.Read(session.API, session.Clock, session.Scope, survey.PodsNamingLocks, checkCommandWebhookProbeTimeout)
+		report, err := findings.Read(session.API, session.Clock, session.Scope, survey.PodsNamingLocks, webhookTimeoutForCheckCommand)
 		if err != nil {
 			return err
 		}

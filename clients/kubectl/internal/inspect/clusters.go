@@ -33,17 +33,17 @@ func clusterLabel(lock cluster.Lock, name string) string {
 	return name
 }
 
-// holderClusterLabel returns the label of the holder's cluster, or "" unless a pod holds a multi-cluster lock.
-func holderClusterLabel(lock cluster.Lock) string {
+// formatClusterOfHolder returns the label of the holder's cluster, or "" unless a pod holds a multi-cluster lock.
+func formatClusterOfHolder(lock cluster.Lock) string {
 	if holders := lock.Holders(); len(holders) > 0 {
 		return clusterLabel(lock, holders[0].Cluster)
 	}
 	return ""
 }
 
-// holderClusterSuffix returns " in cluster NAME" for the end of a sentence about the holder, or "".
-func holderClusterSuffix(lock cluster.Lock) string {
-	if name := holderClusterLabel(lock); name != "" {
+// formatInClusterSuffix returns " in cluster NAME" for the end of a sentence about the holder, or "".
+func formatInClusterSuffix(lock cluster.Lock) string {
+	if name := formatClusterOfHolder(lock); name != "" {
 		return " in cluster " + name
 	}
 	return ""

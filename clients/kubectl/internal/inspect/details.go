@@ -59,7 +59,7 @@ func headline(s *survey.Survey, lock cluster.Lock) string {
 		return fmt.Sprintf("each key has its own holder; see kubectl holdfast keys %v", lock)
 	case lock.IsSharded():
 		return shardsHeadline(lock)
-	case lock.IsRemoteStateUnknown():
+	case lock.IsStateOfOtherClustersUnknown():
 		return "no pod of this cluster holds it"
 	case isHolderUnknown(lock):
 		return "no pod reports that it holds it"
@@ -68,7 +68,7 @@ func headline(s *survey.Survey, lock cluster.Lock) string {
 	case len(lock.Holders()) > 1 || len(lock.Holders()) == 1 && lock.Spec.Holders > 1:
 		return by + " are held"
 	default:
-		return by + " holds it" + holderClusterSuffix(lock) + ", for " + since
+		return by + " holds it" + formatInClusterSuffix(lock) + ", for " + since
 	}
 }
 

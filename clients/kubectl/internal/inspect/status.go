@@ -60,7 +60,7 @@ func (c statusCommand) run(_ context.Context, operands []string) error {
 func (c statusCommand) read(operands []string) (report *findings.Report, locks []cluster.Lock, err error) {
 	names, scope, err := cli.ParseInOneScope(operands, c.Scope, c.ResolveLockName)
 	if err == nil {
-		report, err = findings.Read(c.API, c.Clock, scope, survey.PodsNamingLocks, statusAndWhyWebhookProbeTimeout)
+		report, err = findings.Read(c.API, c.Clock, scope, survey.PodsNamingLocks, webhookTimeoutForStatusAndWhyCommands)
 	}
 	if err != nil {
 		return nil, nil, err
@@ -144,7 +144,7 @@ func (p reportPrinter) printOverview(all []lockEntry, output *cli.OutputFlags) {
 		} else if cause != nil && !output.NoHeaders {
 			why = "see " + cause.Subject + " below"
 		}
-		rows = append(rows, []string{p.severityMarkerOf(each.lock), p.DisplayName(each.lock.Metadata), by, holderClusterLabel(each.lock), since, standby, mode, set, why})
+		rows = append(rows, []string{p.severityMarkerOf(each.lock), p.DisplayName(each.lock.Metadata), by, formatClusterOfHolder(each.lock), since, standby, mode, set, why})
 		if each.Group == rules.NeedsAttention {
 			needAttention++
 		}
@@ -189,7 +189,7 @@ func formatHolderAndAge(s *survey.Survey, lock cluster.Lock) (by, since string) 
 		return "(keys)", ""
 	case lock.IsSharded() && len(holders) == 0:
 		return formatShardOwnership(lock), ""
-	case lock.IsRemoteStateUnknown() || isHolderUnknown(lock):
+	case lock.IsStateOfOtherClustersUnknown() || isHolderUnknown(lock):
 		return "unknown", ""
 	case len(holders) == 0 && held.Type == "":
 		return "nobody", ""

@@ -13,9 +13,9 @@ import (
 	"holdfast.dev/kubectl-holdfast/internal/text"
 )
 
-// statusAndWhyWebhookProbeTimeout is how long the commands status and why wait for the webhook. It is short, because
-// users need them most while the webhook is unreachable.
-const statusAndWhyWebhookProbeTimeout = 3 * time.Second
+// webhookTimeoutForStatusAndWhyCommands is how long the commands status and why wait for the webhook. It is short,
+// because users need them most while the webhook is unreachable.
+const webhookTimeoutForStatusAndWhyCommands = 3 * time.Second
 
 // findingNameTemplate is the JSONPath template that prints a finding's objects for -o name.
 const findingNameTemplate = `{range .objects[*]}{@}{"\n"}{end}`

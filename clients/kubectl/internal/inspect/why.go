@@ -59,7 +59,7 @@ func (c whyCommand) run(_ context.Context, operands []string) error {
 	if err != nil {
 		return err
 	}
-	report, err := findings.Read(c.API, c.Clock, scope, survey.AllPods, statusAndWhyWebhookProbeTimeout)
+	report, err := findings.Read(c.API, c.Clock, scope, survey.AllPods, webhookTimeoutForStatusAndWhyCommands)
 	if err != nil {
 		return err
 	} else if err := report.RequirePods(); err != nil {
@@ -135,7 +135,7 @@ func (p reportPrinter) explainLock(pod cluster.Pod, name string) (mark, why, nex
 		why = rules.DescribeHolding(lock, verdict)
 	case lock.IsSharded(): // The owners of the shards are printed later, in a line about the lock.
 	case len(holders) == 1:
-		why += "; " + holders[0].Pod + " holds it" + holderClusterSuffix(lock)
+		why += "; " + holders[0].Pod + " holds it" + formatInClusterSuffix(lock)
 	case len(holders) > 1:
 		why += fmt.Sprintf("; %d pods hold it", len(holders))
 	}

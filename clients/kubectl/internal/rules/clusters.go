@@ -82,7 +82,7 @@ func (a lockAssessor) assessPausedRemotely() Assessment {
 	return Assessment{Group: Idle, Why: "paused by " + by + "; resume it there"}
 }
 
-func (a lockAssessor) assessRemoteStateUnknown() Assessment {
+func (a lockAssessor) assessWhenOtherClustersUnknown() Assessment {
 	const why = "the operator does not read a quorum of the Redis nodes, so a pod of another cluster may hold the lock"
 	if a.now.Sub(a.Lock.Condition("StandbyReady").LastTransitionTime) < startupGracePeriod {
 		return Assessment{Group: Idle, Why: why}

@@ -107,8 +107,8 @@ func (a lockAssessor) assess() Assessment {
 		return a.assessShards()
 	case len(a.Lock.RemoteClustersPausing()) > 0:
 		return a.assessPausedRemotely()
-	case a.Lock.IsRemoteStateUnknown() && !a.Lock.IsMutex():
-		return a.assessRemoteStateUnknown()
+	case a.Lock.IsStateOfOtherClustersUnknown() && !a.Lock.IsMutex():
+		return a.assessWhenOtherClustersUnknown()
 	case a.PodsUnknown && len(a.Lock.Holders()) > 0:
 		return Assessment{Group: Healthy, Why: "its pods are unknown"}
 	case a.PodsUnknown:
@@ -198,7 +198,7 @@ func (a lockAssessor) assessFailoverCapacity() Assessment {
 	case len(broken) == 0 || slices.ContainsFunc(a.activePods, isStandby):
 		return a.assessHealthy()
 	case a.Lock.Spec.Holders > 1 && free > 0:
-		why, next := a.mostCommonReason(broken)
+		why, next := a.mostCommonPodExplanation(broken)
 		return Assessment{Group: NeedsAttention, Why: FormatCount(free, "slot") + " without a holder; " + why, NextStep: next}
 	case isRemote:
 		return Assessment{Group: Healthy, Why: "no pod of this cluster can take over: " + broken[0].Why, NextStep: broken[0].NextStep}
@@ -283,16 +283,16 @@ func (a lockAssessor) assessWithoutCandidate() Assessment {
 		return Assessment{Group: Idle, Why: UnusedLockMessage}
 	}
 	if faulty := slices.Concat(a.podsInState(PodBroken), a.podsInState(PodPaused)); len(faulty) > 0 {
-		why, next := a.mostCommonReason(faulty)
+		why, next := a.mostCommonPodExplanation(faulty)
 		return Assessment{Group: NeedsAttention, Why: why, NextStep: next}
 	}
-	why, _ := a.mostCommonReason(a.activePods)
+	why, _ := a.mostCommonPodExplanation(a.activePods)
 	return Assessment{Group: Idle, Why: why}
 }
 
-// mostCommonReason returns the most frequent explanation among these verdicts, with its suggested command. The first
-// one wins a tie.
-func (a lockAssessor) mostCommonReason(verdicts []PodVerdict) (why, next string) {
+// mostCommonPodExplanation returns the most frequent explanation among these verdicts, with its suggested command. The
+// first one wins a tie.
+func (a lockAssessor) mostCommonPodExplanation(verdicts []PodVerdict) (why, next string) {
 	counts := map[string]int{}
 	for _, verdict := range verdicts {
 		counts[verdict.Why]++
@@ -327,9 +327,9 @@ func filterVerdicts(verdicts []PodVerdict, keep func(PodVerdict) bool) []PodVerd
 	return slices.DeleteFunc(slices.Clone(verdicts), func(v PodVerdict) bool { return !keep(v) })
 }
 
-// NewHolderPortOpenGracePeriod returns how long a new holder may take to open its ports. Some applications start
+// GracePeriodForHolderToOpenPorts returns how long a new holder may take to open its ports. Some applications start
 // listening only once they hold the lock.
-func NewHolderPortOpenGracePeriod(lock cluster.Lock) time.Duration {
+func GracePeriodForHolderToOpenPorts(lock cluster.Lock) time.Duration {
 	if lock.Spec.AppHealth == nil {
 		return startupGracePeriod
 	}

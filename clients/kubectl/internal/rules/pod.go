@@ -116,9 +116,9 @@ func (d podDiagnoser) diagnose() PodVerdict {
 	case sidecar.Running == nil:
 		return d.startingOrBroken("its sidecar has not started", d.describePodCommand())
 	case d.lock.IsMutex() && d.lock.Condition("Ready").Reason == cluster.NodeSetReplaced:
-		return d.overrideIfAppContainerFails(PodVerdict{State: PodWaiting, Why: "the lock's Redis nodes were replaced, so it may get no keys"})
+		return d.markBrokenIfAppContainerFails(PodVerdict{State: PodWaiting, Why: "the lock's Redis nodes were replaced, so it may get no keys"})
 	case d.lock.IsMutex():
-		return d.overrideIfAppContainerFails(PodVerdict{State: PodStandby, Why: "acquires keys on demand"})
+		return d.markBrokenIfAppContainerFails(PodVerdict{State: PodStandby, Why: "acquires keys on demand"})
 	}
 	return d.diagnoseFromCondition()
 }
@@ -166,22 +166,22 @@ func (d podDiagnoser) diagnoseFromCondition() PodVerdict {
 		}
 		return PodVerdict{State: PodHolding, Why: why, NeedsAttention: true, NextStep: "kubectl holdfast check -n " + d.pod.Metadata.Namespace}
 	case d.pod.SidecarLacksCPU(d.lock.Metadata.Name):
-		return d.overrideIfAppContainerFails(brokenVerdict(sidecarLacksCPUMessage, logs))
+		return d.markBrokenIfAppContainerFails(brokenVerdict(sidecarLacksCPUMessage, logs))
 	case d.lock.IsSharded() && (report.Reason == cluster.Campaigning || report.Reason == cluster.NotHeld && cause != cluster.NotHeldStopping):
 		return d.diagnoseWithoutShard(report)
 	case (d.lock.Spec.Suspend || len(d.lock.RemoteClustersPausing()) > 0) && (report.Reason == cluster.Suspended || report.Reason == cluster.Campaigning):
 		// An older sidecar keeps campaigning during a pause, and the Redis nodes reject it.
-		return d.overrideIfAppContainerFails(PodVerdict{State: PodPaused, Why: "the lock is paused"})
-	case report.Reason == cluster.Suspended && d.lock.IsRemoteStateUnknown():
+		return d.markBrokenIfAppContainerFails(PodVerdict{State: PodPaused, Why: "the lock is paused"})
+	case report.Reason == cluster.Suspended && d.lock.IsStateOfOtherClustersUnknown():
 		return PodVerdict{State: PodPaused, Why: "another cluster may pause the lock"}
 	case report.Reason == cluster.Suspended:
 		return PodVerdict{State: PodPaused, Why: "its sidecar has not seen the end of the pause yet", NextStep: logs}
 	case d.pod.LacksWorker(d.lock.Metadata.Name):
-		return d.overrideIfAppContainerFails(brokenVerdict(noWorkerMessage, d.kubectlCommand("logs "+d.pod.Metadata.Name)))
+		return d.markBrokenIfAppContainerFails(brokenVerdict(noWorkerMessage, d.kubectlCommand("logs "+d.pod.Metadata.Name)))
 	case report.Reason == cluster.Campaigning && d.pod.StartsOnlyWhenHoldingLocks() && !d.pod.ApplicationHasStarted():
-		return d.overrideIfAppContainerFails(PodVerdict{State: PodWaiting, Why: "its containers start when it holds the lock", CanTakeOver: true})
+		return d.markBrokenIfAppContainerFails(PodVerdict{State: PodWaiting, Why: "its containers start when it holds the lock", CanTakeOver: true})
 	case report.Reason == cluster.Campaigning:
-		return d.overrideIfAppContainerFails(d.withPodHealthWarning(PodVerdict{State: PodStandby, Why: "can take over", CanTakeOver: true}))
+		return d.markBrokenIfAppContainerFails(d.withPodHealthWarning(PodVerdict{State: PodStandby, Why: "can take over", CanTakeOver: true}))
 	case report.Reason == cluster.NoQuorum:
 		return d.startingOrBroken(report.Message, logs)
 	case cause == cluster.NotHeldStopping:
@@ -261,9 +261,9 @@ func (d podDiagnoser) diagnoseUnhealthy() PodVerdict {
 	return d.startingOrBroken("its application does not run", d.describePodCommand())
 }
 
-// overrideIfAppContainerFails returns the verdict, or a PodBroken verdict if an application container fails. Such a pod
-// still campaigns, but would do no work with the lock.
-func (d podDiagnoser) overrideIfAppContainerFails(verdict PodVerdict) PodVerdict {
+// markBrokenIfAppContainerFails returns the verdict, or a PodBroken verdict if an application container fails. Such a
+// pod still campaigns, but would do no work with the lock.
+func (d podDiagnoser) markBrokenIfAppContainerFails(verdict PodVerdict) PodVerdict {
 	if fault, next := d.findFailingContainer(); fault != "" {
 		return brokenVerdict(fault, next)
 	}

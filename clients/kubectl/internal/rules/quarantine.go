@@ -6,9 +6,9 @@ import (
 	"holdfast.dev/kubectl-holdfast/internal/cluster"
 )
 
-// longQuarantineThreshold is the quarantine duration above which the plugin warns. The quarantine is the time for which
-// a restarted Redis node grants no locks.
-const longQuarantineThreshold = 30 * time.Second
+// maxRedisQuarantineWithoutWarning is the quarantine duration above which the plugin warns. The quarantine is the time
+// for which a restarted Redis node grants no locks.
+const maxRedisQuarantineWithoutWarning = 30 * time.Second
 
 // ExplainLongQuarantine returns a warning and advice if this lock's long leases cause a long quarantine. That is the
 // time for which a restarted Redis node without storage may not grant any lock of the namespace.
@@ -30,7 +30,7 @@ func ExplainLongQuarantine(lock cluster.Lock, set *cluster.NodeSet) (why, next s
 		lease *= 2
 	}
 	quarantine := min(lease+parseDurationOrZero(lock.Spec.LockDelay), maxLease)
-	if quarantine <= longQuarantineThreshold {
+	if quarantine <= maxRedisQuarantineWithoutWarning {
 		return "", ""
 	}
 	return "this lock keeps the quarantine of its namespace at " + quarantine.String() + ", so two Redis restarts can stop all locks of the namespace for that long", next

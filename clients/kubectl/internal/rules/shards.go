@@ -154,7 +154,7 @@ func (a lockAssessor) assessShards() Assessment {
 		return a.assessUnownedShards(free)
 	}
 	if broken := a.podsInState(PodBroken); len(broken) > 0 {
-		why, next := a.mostCommonReason(broken)
+		why, next := a.mostCommonPodExplanation(broken)
 		return Assessment{Group: Healthy, Why: "all shards have an owner; " + why, NextStep: next}
 	}
 	result := a.assessHealthy()
@@ -207,7 +207,7 @@ func (a lockAssessor) assessUnownedShards(unowned []int) Assessment {
 	why, next := lack+"; the pods that ask send more=false, or their sidecars lack CPU; add pods, or raise the CPU limit", a.describeLockCommand()
 	if broken := a.podsInState(PodBroken); len(broken) > 0 {
 		var fault string
-		fault, next = a.mostCommonReason(broken)
+		fault, next = a.mostCommonPodExplanation(broken)
 		why = lack + "; " + fault + "; the others send more=false, or their sidecars lack CPU"
 	}
 	return Assessment{Group: NeedsAttention, Why: why, NextStep: next}
@@ -218,9 +218,9 @@ func (d podDiagnoser) diagnoseWithoutShard(report cluster.Condition) PodVerdict 
 	cause, text := report.NotHeldCause()
 	switch {
 	case report.Reason == cluster.Campaigning:
-		return d.overrideIfAppContainerFails(PodVerdict{State: PodStandby, Why: "takes part, and has no shard"})
+		return d.markBrokenIfAppContainerFails(PodVerdict{State: PodStandby, Why: "takes part, and has no shard"})
 	case cause == cluster.NotHeldNotPolling:
-		return d.overrideIfAppContainerFails(d.startingOrBroken("its application does not ask for shards with GET /v1/locks/"+d.lock.Metadata.Name,
+		return d.markBrokenIfAppContainerFails(d.startingOrBroken("its application does not ask for shards with GET /v1/locks/"+d.lock.Metadata.Name,
 			d.kubectlCommand("logs "+d.pod.Metadata.Name)))
 	}
 	return d.startingOrBroken(text, d.logsCommand(cluster.SidecarName))

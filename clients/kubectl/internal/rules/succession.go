@@ -40,12 +40,12 @@ func (s Succession) CanTakeOver(pod cluster.Pod) bool {
 // IsFitToHold reports whether a pod is healthy enough to work with the lock, whether it is a standby or the holder.
 func (s Succession) IsFitToHold(pod cluster.Pod) bool {
 	return pod.HasSidecar() && !pod.IsTerminatingOrFinished() && !pod.IsOnUnreachableNode() && !pod.LacksWorker(s.Lock.Metadata.Name) &&
-		!s.WouldPassLockToPollingPod(pod) && (pod.IsConditionTrue("ContainersReady") && !pod.ReportsContainersNotRunning(s.Lock.Metadata.Name) || pod.StartsOnlyWhenHoldingLocks())
+		!s.WouldYieldToPodWhoseAppPolls(pod) && (pod.IsConditionTrue("ContainersReady") && !pod.ReportsContainersNotRunning(s.Lock.Metadata.Name) || pod.StartsOnlyWhenHoldingLocks())
 }
 
-// WouldPassLockToPollingPod reports whether the pod's sidecar would give the lock up without a request. It does so if
-// its own application has never polled for the lock, and another pod's application is polling.
-func (s Succession) WouldPassLockToPollingPod(pod cluster.Pod) bool {
+// WouldYieldToPodWhoseAppPolls reports whether the pod's sidecar would give the lock up without a request. It does so
+// if its own application has never polled for the lock, and another pod's application is polling.
+func (s Succession) WouldYieldToPodWhoseAppPolls(pod cluster.Pod) bool {
 	name := s.Lock.Metadata.Name
 	return s.Lock.ExpectsAppToPoll() && pod.HasNeverPolled(name) &&
 		slices.ContainsFunc(s.Pods, func(other cluster.Pod) bool { return other.IsPolling(name) })

@@ -118,7 +118,7 @@ func (c *handOverCommand) run(ctx context.Context, input, requestedSuccessor str
 		return remoteHolderError(lock, remoteHolder)
 	case len(holders) == 0 && lock.Condition("Degraded").Reason == cluster.PodNotReporting:
 		return fmt.Errorf("no pod reports that it holds %s. %s", name, text.SanitizeLine(lock.Condition("Degraded").Message))
-	case len(holders) == 0 && lock.IsRemoteStateUnknown():
+	case len(holders) == 0 && lock.IsStateOfOtherClustersUnknown():
 		return fmt.Errorf("no pod of this cluster holds %s; see kubectl holdfast status %v", name, lock)
 	case len(holders) == 0:
 		return fmt.Errorf("nobody holds %s; see kubectl holdfast status %v", name, lock)

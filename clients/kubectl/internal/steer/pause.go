@@ -133,7 +133,7 @@ func (c *suspendCommand) resume(ctx context.Context, input string) error {
 	if !lock.Spec.Suspend && lock.Condition("Suspended").Type == "" {
 		if err := pausedRemotelyError(lock); err != nil {
 			return err
-		} else if lock.IsRemoteStateUnknown() {
+		} else if lock.IsStateOfOtherClustersUnknown() {
 			return fmt.Errorf("this cluster does not pause %s, and too few Redis nodes answer to say whether another cluster does; see kubectl holdfast status %v", name, lock)
 		}
 		text.PrintLinef(out, "%s is not paused.", name)
@@ -163,7 +163,7 @@ func (c *suspendCommand) resume(ctx context.Context, input string) error {
 			return nil
 		case current.Condition("Suspended").Type != "":
 			return errors.New("the operator has not ended the pause: " + text.SanitizeLine(current.Condition("Suspended").Message))
-		case current.IsRemoteStateUnknown():
+		case current.IsStateOfOtherClustersUnknown():
 			return errors.New("the operator does not read a quorum of the Redis nodes")
 		case current.Status.Candidates > 0 || len(current.RemoteClustersWithCandidates()) > 0:
 			return errors.New("the pause is over, but no pod has acquired the lock")

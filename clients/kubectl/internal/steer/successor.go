@@ -23,9 +23,9 @@ func chooseSuccessor(s *survey.Survey, succession rules.Succession, holder clust
 	case index >= 0:
 		return cluster.Pod{}, fmt.Errorf("%s cannot take %s over: %s", requestedSuccessor, lock.Metadata.Name, text.SanitizeLine(rules.DiagnosePod(lock, all[index], s.Now).Why))
 	case isOther:
-		return cluster.Pod{}, fmt.Errorf("%s is no pod of this cluster; run %s", requestedSuccessor, handOverToClusterCommand(lock, other))
+		return cluster.Pod{}, fmt.Errorf("%s is no pod of this cluster; run %s", requestedSuccessor, formatCommandToHandOverToCluster(lock, other))
 	case len(candidates) == 0 && len(lock.RemoteClustersWithCandidates()) > 0:
-		return cluster.Pod{}, fmt.Errorf("no other pod of this cluster can take %s over; run %s", lock.Metadata.Name, handOverToClusterCommand(lock, lock.RemoteClustersWithCandidates()[0]))
+		return cluster.Pod{}, fmt.Errorf("no other pod of this cluster can take %s over; run %s", lock.Metadata.Name, formatCommandToHandOverToCluster(lock, lock.RemoteClustersWithCandidates()[0]))
 	case len(candidates) == 0:
 		return cluster.Pod{}, fmt.Errorf("no other pod can take %s over; see kubectl holdfast status %v", lock.Metadata.Name, lock)
 	case requestedSuccessor != "":
@@ -42,7 +42,7 @@ func chooseSuccessor(s *survey.Survey, succession rules.Succession, holder clust
 func successorWarning(succession rules.Succession, next cluster.Pod, standbys []cluster.Pod) string {
 	name := next.Metadata.Name
 	switch better, cause := succession.PredictHandOver(next, standbys); {
-	case succession.WouldPassLockToPollingPod(next):
+	case succession.WouldYieldToPodWhoseAppPolls(next):
 		return name + " is idle: its application has never asked for the lock, so it hands over to a pod that waits."
 	case cause == rules.CauseUnready:
 		return fmt.Sprintf("The containers of %s are not ready. Unless they become ready, the operator moves the lock on, to a pod such as %s.",

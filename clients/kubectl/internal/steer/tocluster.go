@@ -14,9 +14,9 @@ import (
 	"holdfast.dev/kubectl-holdfast/internal/text"
 )
 
-// handOverRequestTimeLayout formats the timestamp in a cross-cluster hand-over request. It has milliseconds to keep
+// timeLayoutForHandOverRequest formats the timestamp in a cross-cluster hand-over request. It has milliseconds to keep
 // requests distinct, because the operator executes each annotation value only once.
-const handOverRequestTimeLayout = "2006-01-02T15:04:05.000Z"
+const timeLayoutForHandOverRequest = "2006-01-02T15:04:05.000Z"
 
 // handOverToCluster implements --to-cluster. It annotates the lock and waits for the operators, because only they can
 // coordinate across clusters.
@@ -31,7 +31,7 @@ func (c *handOverCommand) handOverToCluster(ctx context.Context, api cluster.API
 		return err
 	}
 
-	request := c.toCluster + " " + began.UTC().Format(handOverRequestTimeLayout)
+	request := c.toCluster + " " + began.UTC().Format(timeLayoutForHandOverRequest)
 	if err := api.RequestHandOverToCluster(lock, request); cluster.IsRBACDenied(err) {
 		return fmt.Errorf("you may not patch DistributedLocks in %s, which --to-cluster needs; ask for that right", s.ScopeDescription())
 	} else if err != nil {
@@ -114,7 +114,7 @@ func checkHandOverToClusterDone(lock cluster.Lock, request string) error {
 // remoteHolderError returns the error, with advice, for a hand-over of a lock that another cluster holds.
 func remoteHolderError(lock cluster.Lock, holder cluster.Term) error {
 	return fmt.Errorf("%s holds %s in cluster %s, and this is cluster %s\nTo move it here, run %s\nTo move it within %[3]s, run the command with the --context of that cluster",
-		text.SanitizeLine(holder.Pod), lock.Metadata.Name, text.SanitizeLine(holder.Cluster), text.SanitizeLine(lock.Status.Cluster), handOverToClusterCommand(lock, lock.Status.Cluster))
+		text.SanitizeLine(holder.Pod), lock.Metadata.Name, text.SanitizeLine(holder.Cluster), text.SanitizeLine(lock.Status.Cluster), formatCommandToHandOverToCluster(lock, lock.Status.Cluster))
 }
 
 // parseRemoteCluster returns the name of another cluster if the user has written "cluster" or "pod.cluster" as the
@@ -124,7 +124,7 @@ func parseRemoteCluster(lock cluster.Lock, requestedSuccessor string) (string, b
 	return name, name != lock.Status.Cluster && slices.Contains(lock.ClusterNames(), name)
 }
 
-func handOverToClusterCommand(lock cluster.Lock, name string) string {
+func formatCommandToHandOverToCluster(lock cluster.Lock, name string) string {
 	return fmt.Sprintf("kubectl holdfast hand-over %v --to-cluster %s", lock, text.SanitizeLine(name))
 }
 

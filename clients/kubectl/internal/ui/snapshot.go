@@ -71,12 +71,12 @@ type redisNodeView struct {
 }
 
 type multiClusterView struct {
-	LocalCluster         string        `json:"here"`
-	Clusters             []clusterView `json:"clusters"`
-	IsRemoteStateUnknown bool          `json:"blind,omitempty"`
-	PausedElsewhere      bool          `json:"pausedElsewhere,omitempty"`
-	Faults               []string      `json:"faults,omitempty"`
-	PendingHandOver      *string       `json:"pendingHandOver,omitempty"`
+	LocalCluster                  string        `json:"here"`
+	Clusters                      []clusterView `json:"clusters"`
+	IsStateOfOtherClustersUnknown bool          `json:"blind,omitempty"`
+	PausedElsewhere               bool          `json:"pausedElsewhere,omitempty"`
+	Faults                        []string      `json:"faults,omitempty"`
+	PendingHandOver               *string       `json:"pendingHandOver,omitempty"`
 }
 
 type clusterView struct {
@@ -96,7 +96,7 @@ func newLockView(lockSnapshot rules.LockSnapshot, events []cluster.ObjectEvent, 
 		Terms: rules.TermHistory(lock, events), Transitions: lock.Status.Transitions,
 		Redis: redisView{NodeSet: lock.Spec.NodeSet, VotingNodesSummary: lock.Condition("NodeSetReady").Message},
 	}
-	shown.HolderUnknown = lock.IsRemoteStateUnknown() && !lock.IsPaused() || len(shown.Holders) == 0 && lock.Condition("Degraded").Reason == cluster.PodNotReporting
+	shown.HolderUnknown = lock.IsStateOfOtherClustersUnknown() && !lock.IsPaused() || len(shown.Holders) == 0 && lock.Condition("Degraded").Reason == cluster.PodNotReporting
 	if lock.IsPaused() {
 		shown.PausedSince = new(lock.Condition("Suspended").LastTransitionTime)
 	}
@@ -109,7 +109,7 @@ func newLockView(lockSnapshot rules.LockSnapshot, events []cluster.ObjectEvent, 
 		shown.IsUsedByJobs = shown.IsUsedByJobs || slices.ContainsFunc(pod.Metadata.OwnerReferences, func(owner cluster.OwnerReference) bool { return owner.Kind == "Job" })
 	}
 	for _, verdict := range shown.Assessment.Pods {
-		pod := podView{PodVerdict: verdict, Node: nodeOf[verdict.Pod], HandOver: handOverToPodCommand(lock, verdict)}
+		pod := podView{PodVerdict: verdict, Node: nodeOf[verdict.Pod], HandOver: formatCommandToHandOverToPod(lock, verdict)}
 		if verdict.Rank != nil {
 			pod.RankText = rules.FormatRank(lock, *verdict.Rank)
 		}
@@ -130,9 +130,9 @@ func newLockView(lockSnapshot rules.LockSnapshot, events []cluster.ObjectEvent, 
 // newMultiClusterView builds the per-cluster part of a lock's view. It omits the faults that the lock's explanation,
 // the parameter why, already mentions.
 func newMultiClusterView(lock cluster.Lock, set *cluster.NodeSet, why string) *multiClusterView {
-	s := &multiClusterView{LocalCluster: lock.Status.Cluster, Clusters: []clusterView{}, IsRemoteStateUnknown: lock.IsRemoteStateUnknown(), PausedElsewhere: len(lock.RemoteClustersPausing()) > 0}
+	s := &multiClusterView{LocalCluster: lock.Status.Cluster, Clusters: []clusterView{}, IsStateOfOtherClustersUnknown: lock.IsStateOfOtherClustersUnknown(), PausedElsewhere: len(lock.RemoteClustersPausing()) > 0}
 	for _, each := range lock.Status.Clusters {
-		s.Clusters = append(s.Clusters, clusterView{each, rules.DescribeRoleOfCluster(lock, each), handOverToClusterCommand(lock, each)})
+		s.Clusters = append(s.Clusters, clusterView{each, rules.DescribeRoleOfCluster(lock, each), formatCommandToHandOverToCluster(lock, each)})
 	}
 	s.Faults = slices.DeleteFunc([]string{rules.NoStandbyMessage(lock), rules.ClusterDisagreementMessage(set)}, func(fault string) bool { return strings.Contains(why, fault) })
 	if move := lock.Condition("HandedOver"); move.Status == cluster.False {
@@ -145,9 +145,9 @@ func newMultiClusterView(lock cluster.Lock, set *cluster.NodeSet, why string) *m
 // command are untrusted: anyone who may edit a pod or a status can set them.
 var isShellSafe = regexp.MustCompile(`^[\w.:/-]*$`).MatchString
 
-// handOverToPodCommand returns the kubectl command that hands the lock over to this pod, or "" if that would not work.
-// The command contains the holder's fencing token, so a stale copy has no effect.
-func handOverToPodCommand(lock cluster.Lock, to rules.PodVerdict) string {
+// formatCommandToHandOverToPod returns the kubectl command that hands the lock over to this pod, or "" if that would
+// not work. The command contains the holder's fencing token, so a stale copy has no effect.
+func formatCommandToHandOverToPod(lock cluster.Lock, to rules.PodVerdict) string {
 	holders, name, namespace := lock.Holders(), lock.Metadata.Name, lock.Metadata.Namespace
 	_, isElsewhere := lock.RemoteHolder()
 	if lock.IsSharded() || len(holders) != 1 || isElsewhere || !to.CanTakeOver || !isShellSafe(name+namespace+to.Pod+holders[0].Pod) {
@@ -156,7 +156,7 @@ func handOverToPodCommand(lock cluster.Lock, to rules.PodVerdict) string {
 	return fmt.Sprintf(`kubectl -n %s annotate --overwrite pod %s resign.holdfast.dev/%s="%d %s"`, namespace, holders[0].Pod, name, holders[0].FencingToken, to.Pod)
 }
 
-func handOverToClusterCommand(lock cluster.Lock, to cluster.ClusterStatus) string {
+func formatCommandToHandOverToCluster(lock cluster.Lock, to cluster.ClusterStatus) string {
 	holders, name, namespace := lock.Holders(), lock.Metadata.Name, lock.Metadata.Namespace
 	isSuspended := lock.Spec.Suspend || len(lock.RemoteClustersPausing()) > 0
 	if len(holders) == 0 || holders[0].Cluster == to.Name || to.Candidates == 0 || isSuspended || !isShellSafe(name+namespace+to.Name) {

@@ -156,8 +156,8 @@ func (r planner) planStep(m *plannedPod, members []*plannedPod, locks []cluster.
 		return skipStep(m, "a later sidecar cannot read the configuration of this pod; "+recreateAdvice(m.Pod))
 	case isSidecarFailing(m.Pod) && !m.IsSidecarRunning():
 		return step{pod: m.Pod, action: actionRestartSidecar, notes: []string{"its sidecar does not run now"}}
-	case m.StartsOnlyWhenHoldingLocks() && m.IsSidecarRunning() && (!m.SidecarStatus().Started || m.HasLockWaitInitContainer()) && !m.ApplicationHasStarted() && !holdsAllLocks(m):
-		return r.planStepForWaitingPod(m)
+	case m.StartsOnlyWhenHoldingLocks() && m.IsSidecarRunning() && (!m.SidecarStatus().Started || m.HasInitContainerThatAwaitsLocks()) && !m.ApplicationHasStarted() && !holdsAllLocks(m):
+		return r.planStepForPodAwaitingLock(m)
 	case m.SidecarEnv("HOLDFAST_STOP_WITHIN") != "":
 		return skipStep(m, "it has holdfast.dev/on-lost: Stop, so a slow restart of its sidecar would end its work; "+recreateAdvice(m.Pod))
 	case m.StartsOnlyWhenHoldingLocks() && m.IsSidecarRunning() && m.ApplicationHasStarted() && !holdsAllLocks(m):
@@ -171,10 +171,10 @@ func (r planner) planStep(m *plannedPod, members []*plannedPod, locks []cluster.
 	return r.planStepForRunningPod(m, members, locks)
 }
 
-// planStepForWaitingPod plans to replace or skip a pod whose application has not started, because it waits for its lock
-// (start policy WhenHeld). Patching its image is unsafe. The kubelet ignores a new image until the sidecar's startup
-// probe has passed, so it would restart the sidecar just as the application starts.
-func (r planner) planStepForWaitingPod(m *plannedPod) step {
+// planStepForPodAwaitingLock plans to replace or skip a pod whose application has not started, because it waits for its
+// lock (start policy WhenHeld). Patching its image is unsafe. The kubelet ignores a new image until the sidecar's
+// startup probe has passed, so it would restart the sidecar just as the application starts.
+func (r planner) planStepForPodAwaitingLock(m *plannedPod) step {
 	const why = "it waits for its lock, and Kubernetes does not restart such a sidecar; "
 	switch {
 	case !slices.Contains([]string{"Deployment", "ReplicaSet", "StatefulSet", "DaemonSet"}, m.Workload().Kind):

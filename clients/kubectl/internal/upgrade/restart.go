@@ -22,7 +22,7 @@ func (l lostLockError) Error() string {
 // restartSidecar patches the pod with the new image, and rolls back if the pod does not recover. It ignores interrupts,
 // because they could leave the pod without a working sidecar.
 func (u *upgrader) restartSidecar(s step) error {
-	checkImageEvents := u.newImageWarningEventCheck(s.pod)
+	checkImageEvents := u.newCheckForImageWarningEvents(s.pod)
 	if err := u.api.SetSidecarImage(s.pod, u.planner.targetImageFor(s.pod), false); errors.Is(err, cluster.ErrPodChanged) || errors.Is(err, cluster.ErrPodGone) {
 		return err
 	} else if err != nil {
@@ -76,10 +76,10 @@ func detectSidecarFailure(before, current cluster.Pod, checkImageEvents func() e
 	return nil
 }
 
-// newImageWarningEventCheck returns a function that fails if the kubelet has recorded a Warning Event about the new
+// newCheckForImageWarningEvents returns a function that fails if the kubelet has recorded a Warning Event about the new
 // image since this call. After a sidecar has exited with code 0, only Events reveal a failed pull, because the pod's
 // status keeps showing that exit.
-func (u *upgrader) newImageWarningEventCheck(pod cluster.Pod) func() error {
+func (u *upgrader) newCheckForImageWarningEvents(pod cluster.Pod) func() error {
 	earlier, err := u.api.SidecarWarnings(pod)
 	return func() error {
 		if err != nil { // Without Events, only the timeout detects the failure.

@@ -171,7 +171,7 @@ func (u *upgrader) printPlans(plans [][]step) {
 		fmt.Fprintln(u.out)
 		for _, s := range steps {
 			if s.action == actionSkip {
-				u.reportSkipped(s)
+				u.reportSkippedPod(s)
 			} else {
 				u.printLine("", "%v", s)
 			}
@@ -191,7 +191,7 @@ func (u *upgrader) upgradeGroup(ctx context.Context, planned []step) error {
 	due := map[string]bool{}
 	for _, s := range planned {
 		if s.action == actionSkip {
-			u.reportSkipped(s)
+			u.reportSkippedPod(s)
 		} else {
 			due[s.pod.Metadata.UID] = true
 		}
@@ -234,7 +234,7 @@ func (u *upgrader) executeStep(ctx context.Context, s step, pods []cluster.Pod) 
 	began := u.clock.Now()
 	switch {
 	case s.action == actionSkip:
-		u.reportSkipped(s)
+		u.reportSkippedPod(s)
 		return true, nil
 	case len(s.handOvers) > 0:
 		if err = u.handOverLocks(ctx, s, pods); err == nil {
@@ -365,7 +365,7 @@ func (u *upgrader) awaitSidecar(ctx context.Context, s step) error {
 	return nil
 }
 
-func (u *upgrader) reportSkipped(s step) {
+func (u *upgrader) reportSkippedPod(s step) {
 	u.printLine("!!", "skipped %v", s)
 	u.mutex.Lock()
 	defer u.mutex.Unlock()

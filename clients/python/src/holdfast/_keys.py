@@ -212,7 +212,7 @@ class KeyCall:
             await self._limiter.reserve_keys(
                 self._waiter, self._retry_deadline(), has_priority=self._holds_other_key or not self._blocking
             )
-            return await (self._send_non_waiting_first_if_busy() if self._blocking else self._try_acquire())
+            return await (self._try_without_waiting_first_under_load() if self._blocking else self._try_acquire())
         except (HeldError, UnavailableError) as error:
             if queue and isinstance(error, HeldError):
                 queue.last_refusal = FailedOutcome(str(error), self._last_response, now())
@@ -220,7 +220,7 @@ class KeyCall:
                 queue.last_failure = FailedOutcome(str(error), self._last_response, now())
             raise
 
-    async def _send_non_waiting_first_if_busy(self) -> Term:
+    async def _try_without_waiting_first_under_load(self) -> Term:
         """Sends the call's request. If many calls are in flight, it first sends a non-waiting probe.
 
         A probe is an acquire request that does not wait. The waiting request follows only if the key turns out to be

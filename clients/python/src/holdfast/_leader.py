@@ -10,7 +10,7 @@ from ._worker import Worker, new_worker
 
 # A leader's work that returns within this many seconds causes a warning. It has probably started a background task and
 # returned, which gives up the leadership.
-_EARLY_RETURN_WARNING_SECONDS = 1.0
+_MIN_EXPECTED_LEADER_WORK_SECONDS = 1.0
 
 
 @contextlib.contextmanager
@@ -33,7 +33,7 @@ async def await_leadership(worker: Worker) -> Term:
         if token := response.body.get("fencingToken"):
             resignation = worker.new_resign_request({"fencingToken": token})
             term = Term(sidecar, worker.lock, response.body, response.sent_at, resignation)
-            if worker.admit_term(0, term):
+            if worker.try_claim_fencing_token(0, term):
                 break
             await term.release()
             await sidecar.sleep(RETRY_DELAY)
@@ -58,7 +58,7 @@ def warn_on_early_return(worker: Worker, term: Term) -> Iterator[None]:
     """Warns once if a leader's work returns almost immediately, although it was not told to stop."""
     started_at = now()
     yield
-    if now() - started_at < _EARLY_RETURN_WARNING_SECONDS and not term.stop_error():
+    if now() - started_at < _MIN_EXPECTED_LEADER_WORK_SECONDS and not term.stop_error():
         worker.warn_once(
             "%s: the work has returned at once, so this process no longer leads; if it starts a scheduler or another"
             " task in the background, stop that with lease.on_end, and wait in the work until the lease ends"

@@ -36,7 +36,7 @@ class Lease:
         It can be positive even after the work was told to stop. The validity may end early if this process exits or its
         pod terminates.
         """
-        self._term.thread_tracker.record_thread_read_validity()
+        self._term.thread_tracker.record_that_thread_read_validity()
         return self._term.validity.remaining()
 
     def check(self) -> None:

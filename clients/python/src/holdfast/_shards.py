@@ -94,7 +94,11 @@ class ShardRunner:
         if self._running_terms_by_shard.get(shard.number) is not term:
             return  # The task was restarted after a cancellation, but its first run has already released the shard.
         try:
-            if self._worker.admit_term(shard.number, term) and self._accepts_shards and not term.is_forked():
+            if (
+                self._worker.try_claim_fencing_token(shard.number, term)
+                and self._accepts_shards
+                and not term.is_forked()
+            ):
                 term.fork_detector = ForkDetector()
                 term.start_watchdog()
                 if isinstance(self._sidecar.runtime, AsyncioRuntime):

@@ -92,18 +92,18 @@ def describe_call(values: list[object], *, is_pool: bool) -> ThreadCall:
     links = [each for job in jobs for each in job or () if "asyncio" in str(getattr(each, "__module__", ""))]
     futures = [value for value in (*values, *objects_captured_by(links)) if isinstance(value, asyncio.Future)]
     is_plain = jobs and None not in jobs and not links
-    contexts = [context for value in values if isinstance(context := _find_bound_object(value), Context)]
+    contexts = [context for value in values if isinstance(context := _find_receiver_of_bound_method(value), Context)]
     return ThreadCall(contexts, futures, is_pool and not (futures or is_plain))
 
 
-def _find_bound_object(value: object) -> object:
+def _find_receiver_of_bound_method(value: object) -> object:
     """Returns the object behind a bound built-in method such as ``Context.run``, looking inside partials and tuples."""
     if type(value) is tuple and value:
-        return _find_bound_object(
+        return _find_receiver_of_bound_method(
             value[0]
         )  # Since Python 3.14, an executor stores a function and its arguments as a tuple.
     if type(value) is functools.partial:
-        return _find_bound_object(value.func)
+        return _find_receiver_of_bound_method(value.func)
     return value.__self__ if type(value) is BuiltinMethodType else value
 
 

@@ -61,7 +61,7 @@ class WorkThreadTracker:
             self._validity_reader_thread_ids.discard(ident)
             self.to_thread_call_thread_ids.discard(ident)
 
-    def record_thread_read_validity(self) -> None:
+    def record_that_thread_read_validity(self) -> None:
         """Records that the current thread has called ``Lease.valid_for``, and may rely on the result."""
         self._validity_reader_thread_ids.add(threading.get_ident())
 

@@ -20,7 +20,7 @@ from ._stream import EventStream
 from ._term import Term
 
 
-class _LocalLockState:
+class _ProcessWideLockState:
     """The process-wide state for one lock of mode Leader or Shards."""
 
     def __init__(self) -> None:
@@ -37,11 +37,11 @@ class _LocalLockState:
 
 # The state of each lock, by URL. All clients of the process share it, because an older sidecar cannot distinguish two
 # workers in the same pod.
-_local_lock_states: dict[str, _LocalLockState] = {}
+_process_wide_lock_states: dict[str, _ProcessWideLockState] = {}
 
 
 def _on_fork() -> None:
-    for lock_state in _local_lock_states.values():
+    for lock_state in _process_wide_lock_states.values():
         lock_state.had_worker_in_parent_at_fork |= lock_state.single_worker_guard.locked()
         lock_state.single_worker_guard = threading.Lock()
 
@@ -57,13 +57,13 @@ def _announce_exit() -> None:
     would count the exit as a crash.
     """
     if not hasattr(sys, "last_value"):  # sys.last_value is set if an uncaught exception ended the program.
-        for lock_state in _local_lock_states.copy().values():
+        for lock_state in _process_wide_lock_states.copy().values():
             if worker := lock_state.worker:
                 worker.announce_exit()
 
 
 class Worker:
-    def __init__(self, sidecar: Sidecar, lock: str, lock_state: _LocalLockState) -> None:
+    def __init__(self, sidecar: Sidecar, lock: str, lock_state: _ProcessWideLockState) -> None:
         self.sidecar = sidecar
         self.lock = lock
         self.state_changed = sidecar.runtime.new_event()
@@ -78,7 +78,7 @@ class Worker:
         )
         self.fork_detector = self._stream.fork_detector
 
-    def admit_term(self, shard: int, term: Term) -> bool:
+    def try_claim_fencing_token(self, shard: int, term: Term) -> bool:
         """Records the term's fencing token, and returns whether work may start under it.
 
         Each token is accepted only once, because the resign request for a used token may still be in flight, and would
@@ -187,7 +187,7 @@ class Worker:
 @contextlib.contextmanager
 def new_worker(sidecar: Sidecar, lock: str) -> Iterator[Worker]:
     """Provides a worker and closes it on exit. Raises ``NestedError`` if this process already has one for the lock."""
-    lock_state = _local_lock_states.setdefault(sidecar.url + lock_path(lock), _LocalLockState())
+    lock_state = _process_wide_lock_states.setdefault(sidecar.url + lock_path(lock), _ProcessWideLockState())
     mutex = lock_state.single_worker_guard  # Keep a reference, because a fork replaces the attribute in the child.
     if not mutex.acquire(blocking=False):
         raise NestedError(f"this process already runs work for {lock}; do both in the same call")
