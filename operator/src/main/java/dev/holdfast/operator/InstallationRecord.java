@@ -66,8 +66,8 @@ final class InstallationRecord {
                             .build())
                     .create();
         } catch (KubernetesClientException e) {
-            // On a conflict, another replica created the record first. Use its result, because the election Lease that
-            // we saw may have been created by that replica.
+            // On a conflict, another replica created the record first. Use its record: that replica may also have
+            // created the election Lease, which this one has then mistaken for a sign of an upgrade.
             Lease other = e.getCode() == HttpURLConnection.HTTP_CONFLICT ? findLease(RECORD_LEASE_NAME) : null;
             if (other == null) {
                 throw e;

@@ -15,9 +15,9 @@ import org.slf4j.LoggerFactory;
  * Kubernetes node can take down both a holder and the operator's leader, and the lock then has its next holder long
  * before the operator's Lease expires.
  *
- * <p>A shorter Lease is no alternative: the leader would change whenever the API server is slow, and the old leader
- * would list all objects again. If this class runs although there is a leader, it only writes what the leader writes
- * too.
+ * <p>Shortening the operator's leader election Lease would not be a good alternative: the leader would change whenever
+ * the API server is slow, and the old leader would list all objects again. If this class runs although there is a
+ * leader, it only writes what the leader writes too.
  */
 final class InterimReconciler implements AutoCloseable {
 

@@ -120,8 +120,9 @@ final class LeaderElection implements AutoCloseable {
                 .withConfig(new ConfigBuilder(client.getConfiguration())
                         .withRequestTimeout(Math.toIntExact(REQUEST_TIMEOUT.toMillis()))
                         .withConnectionTimeout(Math.toIntExact(REQUEST_TIMEOUT.toMillis()))
-                        // Disable automatic retries, because the reconcile loops retry by themselves. A refused
-                        // eviction must not be repeated, because another Redis node may be down by then.
+                        // Disable the client's automatic retries, because the reconcile loops retry by themselves.
+                        // Also, a refused eviction of a Redis pod must not be repeated unchecked, because another Redis
+                        // node may be down by then.
                         .withRequestRetryBackoffLimit(0)
                         .build())
                 .withKubernetesSerialization(client.getKubernetesSerialization())

@@ -50,8 +50,8 @@ final class OperatorClient {
             // connection.
             return super.withConfig(TrimmingFactory.withTrimmingEnabled(new ConfigBuilder(config)
                     .withHttp2Disable(true)
-                    // Randomize the initial reconnect delay, because Fabric8 adds no jitter. It doubles the delay five
-                    // times, so a watch waits at most 5 to 8 s.
+                    // Randomize the initial reconnect delay, because Fabric8 adds no jitter. Fabric8 doubles the delay
+                    // up to five times, so a watch waits at most 5 to 8 s.
                     .withWatchReconnectInterval(ThreadLocalRandom.current().nextInt(150, 250))
                     .build()));
         }

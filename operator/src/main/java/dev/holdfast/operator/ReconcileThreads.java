@@ -16,8 +16,8 @@ import java.util.function.Supplier;
 final class ReconcileThreads implements PermitReleaser {
 
     /**
-     * Creates threads that inherit no thread-locals. An informer starts them, and the log fields of its event do not
-     * belong to the reconciliation.
+     * Creates threads that inherit no thread-locals. An informer's thread starts them, and its thread-local log fields
+     * must not appear in the reconciliation's log lines.
      */
     private final ThreadFactory threadFactory = Thread.ofVirtual()
             .name("reconcile-", 0)

@@ -60,7 +60,8 @@ final class RefusedWorkloads {
 
     /**
      * Matches the message of a rejection by Holdfast's webhook or admission policies. Such a rejection counts even if
-     * the workload names no locks, because those also reject pods with a misspelled Holdfast label.
+     * the workload names no locks, because the webhook and the policies also reject pods with a misspelled Holdfast
+     * label.
      */
     private static final Pattern HOLDFAST_REFUSAL_PATTERN =
             Pattern.compile("webhook \"[\\w.-]*holdfast\\.dev\"|ValidatingAdmissionPolicy 'holdfast-");

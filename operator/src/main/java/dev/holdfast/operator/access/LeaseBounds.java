@@ -60,9 +60,9 @@ record LeaseBounds(Map<String, LeaseBound> boundsBySetUid, Optional<Instant> las
     }
 
     /**
-     * Returns a copy in which each existing lease bound is raised to the duration in {@code needed}, by set uid. If
-     * that reaches {@code maxLeaseDuration}, the entry is removed instead. That also means the full quarantine, but
-     * lets the set get a lower bound again later.
+     * Returns a copy in which each existing lease bound is raised to the duration that the given map has for its set.
+     * If that reaches {@code maxLeaseDuration}, the entry is removed instead. A set without an entry gets the full
+     * quarantine too, but the removal lets the set get a lower bound again later.
      */
     LeaseBounds raisedTo(Map<String, Duration> requiredBoundsBySetUid, Duration maxLeaseDuration) {
         Map<String, LeaseBound> changed = new HashMap<>(boundsBySetUid);

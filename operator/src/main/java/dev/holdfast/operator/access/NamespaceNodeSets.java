@@ -428,8 +428,8 @@ public final class NamespaceNodeSets {
      * into the node states. A node that lost its data is reported as voting only when it votes on all those sets again.
      * Call this only after the bootstrap.
      *
-     * @param ready the nodes whose pods are Ready, and so have lost no data. If one has no vote on a namespace's set,
-     *     that namespace is new or has removed the vote itself, which must not affect other namespaces
+     * @param ready the nodes whose pods are Ready, and so have lost no data. If such a node does not vote on a
+     *     namespace's set, that namespace is new or has changed its own keys, which must not affect other namespaces
      */
     List<Node> refreshVotingNodesPerNamespace(List<Node> seen, Set<String> ready) {
         return withUserChangeLock(() -> {

@@ -44,7 +44,8 @@ record NamespaceVotes(List<Optional<Set<String>>> votingSetUidsByNodeIndex) {
 
     /**
      * Returns the states of the Redis nodes, adjusted for the namespaces' logical sets. A voting node is reported as
-     * quarantined if it does not vote yet on one of the sets that {@code awaited} requires.
+     * quarantined if it does not vote yet on one of the sets that are required of it, and as unreachable if it did not
+     * respond when its votes were read.
      *
      * @param nodeStates the states of the nodes on the cluster's own set
      * @param requiredSetUidsByNodeName returns the logical sets that a node must vote on, by the node's name

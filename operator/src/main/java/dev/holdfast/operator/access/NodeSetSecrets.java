@@ -150,8 +150,8 @@ final class NodeSetSecrets {
                 nodeFilesSecret,
                 LeaseBoundsStore.carryOverBounds(nodeFilesSecret, withOwner(set, files.toSecret(set))));
         lastFilesBySetUid.put(uid, files);
-        // Write the backup before any sidecar learns of a new user. Errors are only logged, because a quota that
-        // rejects the backup must not stop the set.
+        // Write the backup copy of the nodes' Secret before any sidecar learns of a new user. Errors are only logged,
+        // because a quota that rejects the copy must not stop the set's reconciliation.
         new ApplyErrors()
                 .applyAndRecordFailure(
                         "Secret",
@@ -196,8 +196,8 @@ final class NodeSetSecrets {
 
     /**
      * Whether the Redis nodes' Secret was written for this very node set. False if it was left by a deleted set of the
-     * same name, or was restored from a backup together with its set. A restored copy must not share the passwords of
-     * its original. It also has other Redis nodes, and perhaps longer leases, so it needs new uids.
+     * same name, or was restored from a backup together with its set. A restored set must not share the passwords of
+     * its original. It also has other Redis nodes, and perhaps longer leases, so its ACL users need new uids.
      */
     private static boolean belongsToSet(RedisNodeSet set, Secret nodeFilesSecret) {
         // Also check the users' uids, because some backup tools restore the status of a set, or give its objects the

@@ -80,8 +80,8 @@ record SidecarPassword(
         if (!isAccepted || isDue) {
             return withNewPassword(requestedRotation, now);
         }
-        // Use the absolute difference, because users of the namespace can set the timestamp in the Secret to the
-        // future.
+        // Ignore the sign of the age. Otherwise users of the namespace could set the timestamp in the Secret to the
+        // distant future, and the old password would then stay valid.
         boolean hasPropagated = Duration.between(passwordWrittenAt, now).abs().compareTo(propagationTimeout) >= 0;
         return hashes.isEmpty() || hasPropagated
                 ? new SidecarPassword(

@@ -168,7 +168,8 @@ public final class ManagedResources<R extends HasMetadata, P extends HasMetadata
 
     @Override
     public R update(R actual, R desired, P owner, Context<P> context) {
-        // The SDK updates a Secret by replacing it, which needs its full metadata. It applies all other kinds.
+        // The SDK updates a Secret by replacing it, which needs the full metadata that the cache has trimmed. For all
+        // other kinds it uses server-side apply, which does not.
         R whole = actual instanceof Secret secret
                 ? resourceType().cast(SecretView.withFullMetadata(context.getClient(), secret))
                 : actual;
@@ -234,7 +235,8 @@ public final class ManagedResources<R extends HasMetadata, P extends HasMetadata
         if (desired == null) {
             return isDeletableByThisVersion.test(owner, actual);
         }
-        // Do not adopt while the owner is being deleted, because the garbage collector then orphans objects on purpose.
+        // Do not adopt an ownerless object while the lock or node set that would own it is being deleted, because the
+        // garbage collector then orphans objects on purpose.
         return !Orphans.isOrphan(actual) || (!owner.isMarkedForDeletion() && Orphans.hasLabelsOf(actual, desired));
     }
 }

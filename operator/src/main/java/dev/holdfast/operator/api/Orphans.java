@@ -69,8 +69,8 @@ public final class Orphans {
         // Take ownership of at least one field, because the API server drops an empty managedFields entry.
         fields.put("f:metadata", Map.of("f:labels", Map.of("f:" + Labels.MANAGED_BY, Map.of())));
         if (found instanceof EndpointSlice) {
-            // Take ownership of these lists too. While a lock has no holder, its EndpointSlice is applied without them,
-            // and would otherwise keep the restored addresses.
+            // Take ownership of an EndpointSlice's endpoints and ports too. While a lock has no holder, its
+            // EndpointSlice is applied without them, and would otherwise keep the restored addresses.
             fields.putAll(Map.of("f:endpoints", Map.of(), "f:ports", Map.of()));
         }
         var entry = object(

@@ -95,7 +95,8 @@ public final class SelfManagedCertificate extends ServingCertificate {
         Optional<MutatingWebhookConfiguration> configuration = readConfiguration();
         StoredCertificates current = loadOrRenew(
                 configuration.map(SelfManagedCertificate::caBundleOf).orElse(""));
-        // Publish first, so that the API server trusts a new CA before the webhook presents a certificate from it.
+        // Write the CA bundle into the MutatingWebhookConfiguration first, so that the API server trusts a new CA
+        // before the webhook presents a certificate from it.
         boolean published = configuration
                 .filter(found -> publishCaBundle(found, current.caBundle()))
                 .isPresent();

@@ -191,8 +191,8 @@ final class ClaimTracker {
     }
 
     /**
-     * Whether Redis should be read now. Locks with the same node set and lease duration become due together, so that
-     * they share a read. Different node sets are staggered.
+     * Whether this lock's leases should be read from Redis now. Locks with the same node set and lease duration become
+     * due together, so that they share a read. The reads of different node sets are spread over time.
      */
     synchronized boolean isRedisReadDue(long now) {
         if (lastReadStartNanos.isEmpty()) {

@@ -125,7 +125,7 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
                         nanoClock));
     }
 
-    /** Whether the lock's status says that it waits for old leases to expire, before it changes its nodes, mode or shards. */
+    /** Whether the lock's status says that a change of its Redis nodes, mode or shard count is pending. */
     public static boolean isChangingNodeSetModeOrShardCount(DistributedLock lock) {
         return lock.getStatus() != null
                 && lock.getStatus().conditions().stream()
@@ -175,9 +175,9 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
 
     /**
      * Runs only the part of a reconciliation that points the Service and the labels at the holders. A lock without a
-     * holder keeps its last endpoint, because this method writes no status and so cannot time the grace period of a
-     * hand-over. It does not read Redis either, so a pod that got its traffic because Redis showed it as the holder
-     * keeps that traffic.
+     * holder keeps its last endpoint. A full reconciliation removes that after a short wait for the next holder, but
+     * this method writes no status and so cannot time the wait. It does not read Redis either, so a pod that got its
+     * traffic because Redis showed it as the holder keeps that traffic.
      */
     void syncEndpoints(DistributedLock lock, Context<DistributedLock> context) {
         LockHolders holders = ClaimVerifier.applyRedisCheckResultsFromStatus(

@@ -129,8 +129,9 @@ final class LockReconciliation {
         LockHolders earlier = LockHolders.of(name, cachedPods());
         LockLayout lockLayout = chooseNodesAndShardCount(earlier, missingSharedSetReference);
         if (LockReconciler.isChangingNodeSetModeOrShardCount(lock) && !lockLayout.isMigrating()) {
-            // Before a migration completes, list the pods from the API server. Even a current cache can lack the newest
-            // pod, which could become a second holder with the old configuration.
+            // Before the lock switches to other Redis nodes, another mode or another shard count, list the pods from
+            // the API server. Even a current cache can lack the newest pod, which could become a second holder with the
+            // old configuration.
             lockLayout =
                     chooseNodesAndShardCount(LockHolders.of(name, listPodsFromApiServer()), missingSharedSetReference);
         }
@@ -139,8 +140,8 @@ final class LockReconciliation {
         boolean isPaused = lock.getSpec().suspends() || lockLayout.resize().requiresPause();
         Optional<PauseState> pause = dependencies.pauseController.advancePause(lock, isPaused, nodeSet, nodes, earlier);
         if (lock.getSpec().mode() == Mode.Shards) {
-            // The sidecars rebalance shards by themselves. A lock with shards has no Service, and clusters cannot share
-            // it.
+            // A lock with shards needs no hand-over, routing or cross-cluster steps: its sidecars rebalance the shards
+            // by themselves, it has no Service, and clusters cannot share it.
             LockLayout effectiveLayout =
                     pause.filter(PauseState::isPaused).isPresent() ? lockLayout.afterPauseConfirmed() : lockLayout;
             LockHolders owners = checkClaimsAgainstRedis(
@@ -198,9 +199,8 @@ final class LockReconciliation {
 
     /**
      * Runs only the steps that route traffic to the holders, hand the lock over, and update the holders in the status.
-     * It replaces {@link #run} while some informer caches are stale. It needs only the caches that {@code
-     * WatchTracker.canRoute} checks, and uses the last known Redis nodes. Returns the delay until the next
-     * reconciliation.
+     * It replaces {@link #run} while some informer caches are stale. It needs only the caches of locks, pods, Services
+     * and EndpointSlices, and uses the last known Redis nodes. Returns the delay until the next reconciliation.
      */
     Duration runWithStaleCaches(ResourceCache<RedisNodeSet> nodeSetCache) {
         NodeSetResolution unknown = new Waiting("Unknown", "a cache is stale");

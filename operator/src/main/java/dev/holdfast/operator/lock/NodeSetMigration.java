@@ -92,8 +92,8 @@ final class NodeSetMigration {
         if (!(requested instanceof Ready)) {
             leaseExpiryWaits.remove(uid);
         }
-        // If the new nodes are ready, the elapsed timer is kept until the configuration names them. Writing the
-        // configuration may fail, and the retry must not wait again.
+        // The wait for the old leases is over. If the new Redis nodes are ready, keep its timer until the lock's
+        // configuration names them. Writing the configuration may fail, and the retry must not wait again.
         return requested;
     }
 

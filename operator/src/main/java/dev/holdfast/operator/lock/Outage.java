@@ -85,8 +85,8 @@ record Outage(DegradedCondition condition, Duration gracePeriod) {
     private static Optional<Outage> detectWrappedProgramNeverReady(DistributedLockSpec spec, LockHolders pods) {
         List<Pod> candidates =
                 pods.livePods().stream().filter(LockHolders::isCandidate).toList();
-        // It suffices that one pod reports running under holdfast-run, because a pod omits that flag while it hands
-        // over after a failed appHealth check.
+        // Require only one pod to report that it runs under holdfast-run, because a pod leaves that out of its
+        // condition while it hands over after a failed appHealth check.
         boolean failEverywhere = spec.appHealth() != null
                 && candidates.stream().anyMatch(pod -> LockHolders.runsUnderHoldfastRun(pods.lockName(), pod))
                 && candidates.stream()

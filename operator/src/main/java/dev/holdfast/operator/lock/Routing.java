@@ -71,9 +71,9 @@ record Routing(
         renewing.stream().filter(Routing::isReady).limit(unreportedSlots).forEach(targets::add);
 
         // A former holder that has not updated its condition is marked as unreachable only while all slots have
-        // reporting holders, which proves that pods can reach the API server. Otherwise a sidecar that cannot report
-        // would stay marked even after an outage of the API server has ended. The mark also makes a sidecar report
-        // again after a restore of etcd.
+        // reporting holders, which proves that pods can reach the API server. Without that condition, a sidecar that
+        // cannot report would stay marked even after an outage of the API server has ended. The mark also makes a
+        // sidecar report again after a restore of etcd.
         Predicate<Pod> isSuperseded =
                 pod -> unreportedSlots == 0 && claimWithdrawnAt(pods, pod).isPresent();
         Predicate<Pod> isLost = pod -> LockHolders.isOnLostKubernetesNode(pod)
@@ -135,8 +135,9 @@ record Routing(
         if (LockHolders.hasReadinessGate(pods.lockName(), holder)) {
             String follows =
                     CandidateReport.campaigning(Optional.of(podName(holder))).conditionMessage();
-            // A standby's report names only one holder. So with several holders, a standby also counts if it has
-            // recently reported its start or a hand-over.
+            // A standby proves that it can update its pod by naming the holder in its condition, but it names only one.
+            // So with several holders, a recent report of the standby's start or of a hand-over is accepted as proof
+            // too.
             Duration recently = spec.leaseDuration().plus(MAX_UNREADY_TIME_BEFORE_SUSPECTING_NODE.multipliedBy(2));
             return LockHolders.conditionMessage(pods.lockName(), standby)
                             .report()

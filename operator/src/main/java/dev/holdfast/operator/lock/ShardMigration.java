@@ -127,7 +127,8 @@ final class ShardMigration {
         int wanted = Objects.requireNonNullElse(lock.getSpec().shards(), NO_SHARDS);
         Duration lease = lock.getSpec().leaseDuration();
         if (isSharded && wanted == NO_SHARDS) {
-            // An older CRD prunes spec.shards whenever anyone writes the lock.
+            // A lock of mode Shards can lack spec.shards, because an older CRD prunes that field whenever anyone writes
+            // the lock.
             Waiting missing = new Waiting(
                     "ShardCountMissing", "the lock has lost spec.shards, as in a rollback of Holdfast; apply it again");
             return new LockLayout(
@@ -193,7 +194,8 @@ final class ShardMigration {
             DistributedLock lock, Optional<Map<?, ?>> file, LockHolders pods) {
         boolean isSharded = lock.getSpec().mode() == Mode.Shards;
         if (file.isPresent()) {
-            // Kubernetes has not deleted the Secret of the earlier lock yet, so new pods get its mode too.
+            // If the Secret has the other mode, it belongs to a deleted lock of the same name and Kubernetes has not
+            // removed it yet. New pods then get the old mode too.
             return LockMode.Shards.name().equals(file.get().get("mode")) == isSharded
                     ? Optional.empty()
                     : Optional.of(pods.livePods());

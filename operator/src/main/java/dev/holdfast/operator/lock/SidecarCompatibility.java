@@ -9,9 +9,10 @@ import java.util.Optional;
 
 /**
  * Decides whether the file of a Mutex lock marks its {@code maxLeaseDuration} as {@linkplain
- * LockFile.LeaseLimit#isRequired required}. Older sidecars reject a file with a required limit, but silently ignore an
- * optional one. The quarantine of restarted Redis nodes is therefore shortened only for a required limit. A wrong
- * decision here never breaks mutual exclusion; it can only keep older sidecars from working.
+ * LockFile.LeaseLimit#isRequired required}. Older sidecars do not enforce that limit: they reject the file if it is
+ * required, and silently ignore it if it is optional. The quarantine of restarted Redis nodes is therefore shortened
+ * only for a required limit. A wrong decision here never breaks mutual exclusion; it can only keep older sidecars from
+ * working.
  *
  * @param isLeaseLimitRequired whether the limit is marked as required, because no sidecar of the lock seems too old for it
  * @param incompatibleImage the image of a sidecar that has rejected the file. It is remembered as long as any pod has

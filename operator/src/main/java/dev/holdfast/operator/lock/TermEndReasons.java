@@ -120,8 +120,8 @@ record TermEndReasons(DistributedLockSpec spec, LockHolders pods, Instant now) {
         if (pod.isEmpty() || (requested.isEmpty() && pod.get().getMetadata().getDeletionTimestamp() != null)) {
             return new EndReason("PodDeleted", null).applyTo(term, until);
         }
-        // Prefer the acquisition time that the pod last reported to the term's start. A restarted sidecar may have
-        // resumed the lease, and that restart must not count as the crash that ended the term.
+        // Look for a sidecar crash only since the acquisition time that the pod last reported, which may be later than
+        // the term's start. A restarted sidecar may have resumed the lease, and that restart did not end the term.
         String reported = holder.map(Holder::since).orElse(term.since());
         return reasonFromPod(pod.get(), term, reported, until).applyTo(term, until);
     }
@@ -154,8 +154,10 @@ record TermEndReasons(DistributedLockSpec spec, LockHolders pods, Instant now) {
 
     private EndReason reasonFromPod(Pod pod, Turn term, String reportedSince, Instant until) {
         if (ownsOtherShardsButNotThisOne(pod, term)) {
-            // Owning other shards does not prove a graceful release, because the pod may have acquired them after a
-            // crash.
+            // The pod has lost this shard but owns others. That counts as a graceful release only if the operator sees
+            // it within a few seconds of the term's end. If it sees it later, the pod may have crashed and acquired the
+            // other shards afterwards. The reason is then a crash if the sidecar has exited since the lease's last
+            // renewal, and otherwise unknown.
             String lastRenewal =
                     until.minus(spec.leaseDuration()).minus(TIMESTAMP_TOLERANCE).toString();
             return !now.isAfter(until.plus(MAX_REPORT_DELAY_FOR_GRACEFUL_SHARD_RELEASE))

@@ -53,8 +53,8 @@ record VolumeRefresher(PodPatches patches, Clock wallClock) {
      */
     Optional<Duration> triggerRefresh(DistributedLock lock, LockHolders pods, boolean isPausedElsewhere) {
         boolean isPaused = lock.getSpec().suspends() || isPausedElsewhere;
-        // Attempts are counted per generation of the lock. A pause in another cluster does not change the generation,
-        // so its attempts are counted under 0.
+        // Refresh attempts are counted per metadata.generation of the lock, which a pause or resume changes. A pause in
+        // another cluster does not change the generation, so its attempts are counted under 0.
         long generation = isPausedElsewhere ? 0 : lock.getMetadata().getGeneration();
         return triggerRefresh(pods, pod -> isPaused ? pods.isCampaigning(pod) : pods.isSuspended(pod), generation);
     }

@@ -101,8 +101,8 @@ final class WaitingPodNotifier {
                 : message(holders);
         LockEventState state = stateByLockUid.computeIfAbsent(lock.getMetadata().getUid(), _ -> {
             LockEventState first = new LockEventState(now);
-            // If the status is current, an earlier leader has already sent these Events. A restart of the operator must
-            // not repeat them.
+            // If the lock's status already matches its pods, an earlier leader of the operator has sent these Events. A
+            // restart of the operator must not repeat them.
             if (statusMatchesPods(lock, holders)) {
                 waiting.forEach(pod -> first.lastEventByPodUid.put(uid(pod), new SentEvent(message, now)));
             }

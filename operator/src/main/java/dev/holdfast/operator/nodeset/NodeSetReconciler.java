@@ -186,14 +186,17 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
                 .ifPresent(secret -> dependencies.standbyQuarantineWatch().watch(cluster, secret));
     }
 
-    /** Pauses the standby's quarantine monitoring, because another replica is the leader. */
+    /**
+     * Stops timing the quarantines of Redis nodes on this standby replica of the operator, because the leader is up and
+     * does that itself. {@link #watchQuarantinesAsStandby} starts it again.
+     */
     public void pauseStandbyQuarantineWatch() {
         dependencies.standbyQuarantineWatch().pause();
     }
 
     /**
-     * Stops the standby's quarantine monitoring permanently, because this reconciler is shutting down and will never
-     * lead.
+     * Permanently stops the timing of Redis quarantines that a standby replica of the operator does, because this
+     * reconciler is shutting down and will never lead.
      */
     public void stopStandbyQuarantineWatch() {
         dependencies.standbyQuarantineWatch().stop();
@@ -205,13 +208,16 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
 
     /**
      * Returns the number of node sets with a majority of their Redis nodes on one Kubernetes node. Always 0 on a
-     * standby.
+     * standby replica of the operator.
      */
     public int countColocatedMajoritySets() {
         return colocatedMajoritySetCounter.count();
     }
 
-    /** Returns the number of node sets that are out of memory or connections. Always 0 on a standby. */
+    /**
+     * Returns the number of node sets that are out of memory or connections. Always 0 on a standby replica of the
+     * operator.
+     */
     public int countCapacityExhaustedSets() {
         return capacityExhaustedSetCounter.count();
     }

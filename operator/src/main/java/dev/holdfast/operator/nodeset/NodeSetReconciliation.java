@@ -60,7 +60,7 @@ import java.util.stream.Collectors;
  *
  * <ul>
  *   <li>StatefulSets and pods are read before the Redis nodes are inspected. Otherwise a pod that is replaced in
- *       between would appear to vote.
+ *       between would appear to vote, that is, to count toward the quorum.
  *   <li>Keys that stay locked after their release ({@code keepFor}) are copied to a restarted node first. Only then may
  *       its quarantine end early and its pod become Ready, because that allows the next node to be evicted.
  *   <li>Quarantine monitoring starts before any pod is changed, because a quarantine is timed from when it is first
@@ -135,7 +135,8 @@ final class NodeSetReconciliation {
         new PodCreationFailures(dependencies.client).addTo(errors, statefulSets);
         PendingPodDiagnosis pending = new PendingPodDiagnosis(context.getSecondaryResources(Pod.class));
         Progress bootstrap = dependencies.bootstrap.bootstrapIfNeeded(set, files.credentials(), pending, errors);
-        // Before the bootstrap, report no node as voting, so that a pod that fails to start can be replaced.
+        // Until the new set is bootstrapped, report no Redis node as counting toward the quorum, so that a pod that
+        // fails to start can be replaced.
         Supplier<InspectionResult> inspect = () ->
                 bootstrap.isComplete() ? inspectNodes(files, statefulSets) : new InspectionResult(List.of(), Map.of());
         Supplier<List<Node>> reinspectNodes = () -> inspect.get().nodes();
@@ -322,7 +323,7 @@ final class NodeSetReconciliation {
 
     /**
      * Evicts one Redis pod that shares its Kubernetes node with another, if that is safe. The PodDisruptionBudget is
-     * checked first, because even a rejected eviction would count toward the limit in the move history.
+     * checked first, because the number of such evictions is limited and even a rejected one would count.
      */
     private Optional<SpreadCondition> spreadPods(
             PlacementAnalysis placement,

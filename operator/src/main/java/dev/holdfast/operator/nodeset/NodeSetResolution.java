@@ -20,7 +20,7 @@ public sealed interface NodeSetResolution {
     /**
      * The Redis nodes that the lock's sidecars may use.
      *
-     * @param hasQuorum whether a majority of the nodes votes
+     * @param hasQuorum whether a majority of the nodes votes, that is, is reachable and not quarantined
      * @param quorumSummary a status message, such as {@code 3 of 3 Redis nodes vote}
      */
     record Ready(LockFile.Nodes nodes, boolean hasQuorum, String quorumSummary) implements NodeSetResolution {

@@ -96,7 +96,10 @@ final class StandbyQuarantineWatch {
         earlyEndPoliciesOnceLeader.complete(earlyEndPolicies);
     }
 
-    /** Stops monitoring and discards the elapsed quarantine time, unless it has been handed over. */
+    /**
+     * Stops timing the quarantines and discards the elapsed time. Does nothing once the reconciler has taken the timers
+     * over.
+     */
     synchronized void pause() {
         if (watchedSet != null) {
             nodeClient.watchQuarantine(watchedSet.set, Set.of(), _ -> Optional.empty(), watchedSet.credentials);

@@ -80,8 +80,8 @@ final class Ownership {
     }
 
     /**
-     * Whether this is an orphaned StatefulSet of a Redis node without a volume. The operator never adopts one with a
-     * volume, because its data may be stale or cloned.
+     * Whether this is a Redis node's StatefulSet that has neither an owner reference nor a persistent volume. The
+     * operator never adopts one with a volume, because its data may be stale or cloned.
      */
     static boolean isAdoptableRedisStatefulSet(JsonNode statefulSet) {
         return isOrphanedNodeSetObject(statefulSet)

@@ -310,7 +310,8 @@ final class TrimRules {
     }
 
     private static Resource podShape() {
-        // Limit labels by count, so that they do not use up the size budget for Holdfast's annotations.
+        // Limit the labels by their number instead of their size, so that they do not use up the size budget for
+        // Holdfast's annotations.
         Fields labels = new Fields(
                 Map.of(),
                 (key, pod) -> pod.at("/metadata/labels").size() < MAX_ARBITRARY_POD_LABELS
@@ -362,8 +363,9 @@ final class TrimRules {
     private static Fields podStatusFields() {
         Fields condition = fields().with(scalar(80), "type")
                 .with(stringPrefix(32), "status", "reason", "lastTransitionTime")
-                // Truncating is safe: a sidecar's message may be longer, but the machine-readable code that the
-                // operator parses comes first.
+                // Truncate the message. A holder's sidecar keeps its message within this limit, so the fencing token at
+                // the end survives. The message of a pod that holds nothing may be longer, but the code that says why
+                // comes before its free text.
                 .with(stringPrefix(ConditionMessage.LONGEST), "message");
         Shape conditions = items(PodContract.MOST_LOCKS + 4, condition)
                 .where((it, pod) -> isHoldfastCondition(it.path("type"))
@@ -498,9 +500,10 @@ final class TrimRules {
                 .shape();
         return new KindRule(
                 new Resource(shape.fields(), shape.budgetBytes(), (service, truncatedFields) -> {
-                    // A Service that a lock owns but that lacks this label is never deleted, so any number of them may
-                    // exist. Keep only their name, uid and owner, to limit memory. They cannot be dropped, because one
-                    // may be the lock's Service from an early operator version (compatibility format 0).
+                    // A Service that a lock owns but that lacks the component label of a holder Service is never
+                    // deleted, so any number of them may exist. Keep only their name, uid and owner, to limit memory.
+                    // They cannot be dropped, because one may be the lock's Service from an early operator version
+                    // (compatibility format 0).
                     if (Ownership.isLock(Ownership.owner(service))
                             && !service.at("/metadata/labels")
                                     .path("app.kubernetes.io/component")

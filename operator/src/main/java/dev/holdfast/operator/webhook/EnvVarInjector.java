@@ -57,8 +57,8 @@ record EnvVarInjector(SidecarPorts ports, ProxyBypass proxyBypass) {
             }
         }
         for (EnvVar list : proxyBypass.noProxyVariablesToAdd(container)) {
-            // Insert the new no_proxy variable right after the existing one of the same name. Otherwise kubectl apply
-            // would try to move it there, and fail because a pod's spec is immutable.
+            // A new no_proxy variable may extend an existing one of the same name. Insert it right after that one,
+            // because otherwise kubectl apply would try to move it there, and fail because a pod's spec is immutable.
             int extended = list.getValue().contains(list.getName()) ? lastIndexOf(list.getName(), variables) : -1;
             insert(path, extended < 0 ? variables.size() : extended + 1, list, variables, patch);
         }

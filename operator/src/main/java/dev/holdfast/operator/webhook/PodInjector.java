@@ -135,8 +135,8 @@ final class PodInjector {
         List<PatchOperation> patch = new ArrayList<>();
         List<String> warnings = new ArrayList<>(ports.portConflictWarnings(declared));
         // An existing sidecar keeps its resources, because an autoscaler's webhook may have chosen them. Only an
-        // automatic CPU request is adjusted. It gets no wait container either, because its image may be too old for
-        // one.
+        // automatic CPU request is adjusted. Nor does its pod get the init container holdfast-wait, because the
+        // sidecar's image may be too old to run it.
         Optional<Container> present = SidecarContainer.findIn(pod.getSpec());
         boolean isNew = present.isEmpty();
         boolean isAuto = isAutoCpuEnabled();

@@ -51,7 +51,7 @@ final class SidecarContainer {
         }
         if (start == Start.WhenHeld) {
             sidecar.editStartupProbe()
-                    // This is a long poll: the sidecar responds once it holds its locks, or after 25 s.
+                    // The startup probe is a long poll: the sidecar responds once it holds its locks, or after 25 s.
                     .editHttpGet()
                     .withPath(ProbePaths.STARTUP + "?wait")
                     .endHttpGet()
@@ -84,9 +84,9 @@ final class SidecarContainer {
     }
 
     /**
-     * Selects the JVM options for a sidecar that runs only elections, in a pod without Mutex locks. The container's
-     * working directory selects the options, because older images simply ignore it. An environment variable would make
-     * the JVM print a log line that is not JSON.
+     * Selects the JVM options for a sidecar that runs only elections, in a pod without Mutex locks. The image chooses
+     * its options by the container's working directory, which older images simply ignore. An environment variable would
+     * make the JVM print a log line that is not JSON.
      */
     static Container withJvmOptionsForElections(Container sidecar, int electionCount) {
         return new ContainerBuilder(sidecar)

@@ -227,8 +227,8 @@ final class SidecarVolumes {
                             name,
                             PodContract.credentialsSecret(name),
                             nodeSet.getSpec().tls(),
-                            // Optional, because the Secret is deleted with the node set, and the pod may have other
-                            // locks.
+                            // Mark the files as optional. Their Secret is deleted with the node set, and the volume
+                            // must still be updated for the pod's other locks.
                             true))
                     : Optional.ofNullable(external.credentialsSecret())
                             .map(secret -> of(name, secret, external.tls(), false));

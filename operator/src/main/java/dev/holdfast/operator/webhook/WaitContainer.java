@@ -24,9 +24,9 @@ import java.util.stream.IntStream;
  * even if the kubelet skips the sidecar's startup probe. It runs after the sidecar, and exits once the pod holds its
  * locks.
  *
- * <p>Once this container has exited, the kubelet starts the application without waiting for the probe. A holder whose
- * containers cannot be created yet could then never hand over safely, because they might start later without the lock.
- * Each container therefore also mounts an empty directory whose subpath is the value of the {@code
+ * <p>Once this container has exited, the kubelet starts the application without waiting for the probe. If the kubelet
+ * cannot create the containers yet, the pod could then never hand the lock over safely, because they might start later
+ * without it. Each container therefore also mounts an empty directory whose subpath is the value of the {@code
  * holdfast.dev/may-start} annotation. While the sidecar keeps that annotation empty, the kubelet cannot create a
  * container. See decision 62 in docs/decisions.md.
  */

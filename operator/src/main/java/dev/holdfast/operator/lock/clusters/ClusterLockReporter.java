@@ -55,7 +55,8 @@ public record ClusterLockReporter(
                                 .computeIfAbsent(lock, _ -> new ArrayList<>())
                                 .add(pod)));
         Map<String, ClusterLockReport> notes = new HashMap<>();
-        // Start from the pods, because they keep running after their lock is deleted.
+        // Report each lock that a pod names, even if it does not exist, because pods keep running after their lock is
+        // deleted.
         podsByLock.forEach((lock, its) -> notes.put(
                 lock,
                 LockHolders.of(lock, its).livePodsOnOtherNodeSet(name).findAny().isPresent()
@@ -77,8 +78,8 @@ public record ClusterLockReporter(
                 .map(condition -> condition.getReason())
                 .orElse("");
         if (reason.equals(SharingRules.REASON_NODE_SET_NOT_NAMED)) {
-            // The operator has withheld this lock's configuration, so any sidecar that runs belongs to an earlier lock
-            // of the same name.
+            // The operator has not written this lock's configuration Secret, so any sidecar that runs belongs to an
+            // earlier lock of the same name.
             return pods.livePodsOnOtherNodeSet(set).anyMatch(LockHolders::hasSidecarEverRun)
                     ? new ClusterLockReport.OnOtherNodes()
                     : new ClusterLockReport.NoLock();

@@ -198,8 +198,8 @@ public final class SharingRules {
         for (String cluster : sharing.others()) {
             String note =
                     sharedLock.orElseThrow().lockDescriptionsByOtherCluster().get(cluster);
-            // A missing report blocks only until the set has a quorum. After that, it means that the other cluster was
-            // added later, or that the Redis nodes lost its report with their data.
+            // Wait for another cluster's missing report only until the set has a quorum. After that, a missing report
+            // means that the other cluster was added later, or that the Redis nodes lost its report with their data.
             if (note == null && !ready.hasQuorum()) {
                 return Optional.of(new Waiting(
                         "NodeSetStarting",

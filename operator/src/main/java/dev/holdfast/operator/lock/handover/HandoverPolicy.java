@@ -39,8 +39,8 @@ sealed interface HandoverPolicy permits UnreadyPolicy, CordonPolicy, RolloutPoli
 
     /**
      * Whether this cause requests a hand-over even if a user has already requested one, or if losing the lock would
-     * harm the holder (see {@link RankedPod#whyLosingLockWouldBeHarmful}). Even a mandatory cause does not replace the
-     * operator's own pending request for a non-mandatory cause.
+     * harm the holder (see {@link RankedPod#whyLosingLockWouldBeHarmful}). Even such a cause does not replace a pending
+     * request that the operator itself has made for a cause without this property.
      */
     default boolean overridesUserRequestAndHarmCheck() {
         return false;

@@ -77,7 +77,8 @@ record RankedPod(
         if (LockHolders.reportsNoLiveWorker(lock, pod)) {
             return Optional.of("all its workers have ended or are silent");
         }
-        // With WhenHeld, the containers may be down only because the pod lacks the lock.
+        // Ignore containers that do not run if the pod has the start policy WhenHeld, because they may just be waiting
+        // for the lock.
         if (!startsWhenHeld() && LockHolders.conditionMessage(lock, pod).has(Flag.FAILING)) {
             return Optional.of("its containers are failing");
         }

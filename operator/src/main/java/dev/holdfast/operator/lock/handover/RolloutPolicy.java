@@ -92,7 +92,10 @@ final class RolloutPolicy implements HandoverPolicy {
                         .isPresent());
     }
 
-    /** A rollout's hand-over is mandatory, because the rollout could not finish if the holder kept the lock. */
+    /**
+     * A rollout requests its hand-over despite a user's request or harm to the holder, because the rollout could not
+     * finish if the holder kept the lock.
+     */
     @Override
     public boolean overridesUserRequestAndHarmCheck() {
         return true;

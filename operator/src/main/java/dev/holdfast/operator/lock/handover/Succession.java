@@ -56,7 +56,10 @@ public record Succession(
      */
     static final Duration STABILIZATION_PERIOD = Duration.ofMinutes(5);
 
-    /** The failure counts of all pods are reset this long after the last backoff of any pod has ended. */
+    /**
+     * A pod that fails as holder or successor gets a backoff, which grows with its number of failures. Those counts are
+     * reset for all pods of the lock this long after the last such backoff has ended.
+     */
     private static final Duration POD_FAILURE_COUNT_RESET_DELAY = Duration.ofHours(1);
 
     /**

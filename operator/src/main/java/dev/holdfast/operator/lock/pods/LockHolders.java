@@ -416,7 +416,7 @@ public record LockHolders(
         return lockConditionOf(lock, pod)
                 .filter(condition -> condition.getStatus().equals("True"))
                 .map(condition -> reportedLease(lock, pod, condition))
-                // The condition of a shard owner is true as well, but names no slot. ShardClaims handles those pods.
+                // Skip shard owners, whose condition is true as well but names no slot. ShardClaims handles those pods.
                 .filter(heldLease -> heldLease.token != 0
                         || ShardClaims.shardReport(lock, pod).isEmpty());
     }
@@ -437,7 +437,7 @@ public record LockHolders(
                 .orElseGet(() -> new HeldLease(pod, 0, 0, since));
     }
 
-    /** Whether the pod's sidecar campaigns for the lock. */
+    /** Whether the pod's sidecar reports that it is trying to acquire the lock. */
     public boolean isCampaigning(Pod pod) {
         return reportsReason(pod, ConditionReasons.CAMPAIGNING);
     }

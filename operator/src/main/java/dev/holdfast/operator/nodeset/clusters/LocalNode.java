@@ -112,8 +112,8 @@ record LocalNode(RedisNodeSet set, String name, int nodeIndex, NamedNode nodeSpe
      * @param existing the existing StatefulSet, if there is one
      */
     StatefulSet statefulSet(String fingerprint, boolean platformAssignsUserIds, Collection<StatefulSet> existing) {
-        // This cluster runs only one node, so there is nothing to spread. With a fixed rule, changing scheduling.spread
-        // does not restart the pod.
+        // This cluster runs only one node, so there is nothing to spread. Use a fixed scheduling rule, so that changing
+        // scheduling.spread does not restart the pod.
         return resources(fingerprint)
                 .statefulSet(nodeIndex, platformAssignsUserIds, existing, SpreadRule.LEGACY_TOPOLOGY_SPREAD_PREFERRED);
     }

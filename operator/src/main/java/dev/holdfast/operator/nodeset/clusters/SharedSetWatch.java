@@ -229,7 +229,7 @@ final class SharedSetWatch implements AutoCloseable {
     /**
      * Opens a Redlock engine once the Redis nodes have registered this cluster under its name. Closes it if another
      * cluster has that name, and reopens it if the credentials change. Call it only after writing the report, so that
-     * the other clusters know this cluster's locks before the node set starts.
+     * the other clusters know this cluster's locks before the engine lets the Redis nodes form a quorum.
      */
     private void ensureEngineOpen(NodeSet set, NodeClient.Credentials login, Name clusterNameStatus) {
         if (clusterNameStatus instanceof Name.Taken || (openEngine != null && !openEngine.credentials.equals(login))) {

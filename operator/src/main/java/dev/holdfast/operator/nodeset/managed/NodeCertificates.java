@@ -51,7 +51,8 @@ public final class NodeCertificates {
                 texts,
                 stored.filter(_ -> isTrusted)
                         .map(Tls::distributedToSidecarsAt)
-                        // Sidecars do not use the nodes before the bootstrap, so no propagation delay is needed.
+                        // A new CA needs time to reach the sidecars, counted from now. Before the bootstrap no sidecar
+                        // uses the Redis nodes, so date the CA to the epoch, which skips that wait.
                         .orElse(NodeBootstrap.isBootstrapped(set) ? now : Instant.EPOCH));
         Secret wanted = tls.toSecret(names);
         wanted.addOwnerReference(set);

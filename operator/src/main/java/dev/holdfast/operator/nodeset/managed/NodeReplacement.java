@@ -119,7 +119,7 @@ public final class NodeReplacement implements NodeSpreader.Evictor {
                 // Before the bootstrap, a Ready but outdated pod belongs to an earlier node set and has other
                 // passwords, so the operator cannot reach it. The replacement plan assumes that an unreachable but
                 // Ready node may still vote, and replaces it only once the updated nodes have joined the quorum.
-                // Make it not Ready, so that it counts as not voting and is replaced first.
+                // Make the outdated pod not Ready, so that it counts as not voting and is replaced first.
                 setReadinessGate(set, false);
             }
             State stateMatchingReadiness = isReady(set) ? State.Voting : State.Quarantined;
@@ -258,7 +258,7 @@ public final class NodeReplacement implements NodeSpreader.Evictor {
             return updateStates.stream().filter(predicate).findFirst().map(NodeUpdateState::node);
         }
 
-        /** Returns this plan with its next replacement postponed. {@code what} describes what it waits for. */
+        /** Returns this plan with its next replacement postponed. The argument describes what it waits for. */
         ReplacementPlan postponedUntil(String awaitedCondition) {
             return nextToReplace.isEmpty()
                     ? this

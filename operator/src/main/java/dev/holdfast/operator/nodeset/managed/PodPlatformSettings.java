@@ -51,9 +51,9 @@ final class PodPlatformSettings {
     }
 
     /**
-     * Whether {@code known} is this Redis node's existing StatefulSet, lacks the Linux and service mesh settings, and
-     * has no other change that would restart its pod. False if the cached object was truncated for its size, because
-     * any part of its template may then be missing.
+     * Whether an existing StatefulSet belongs to the same Redis node as the wanted one, lacks the Linux and service
+     * mesh settings, and has no other change that would restart its pod. False if the cached object was truncated for
+     * its size, because any part of its template may then be missing.
      */
     private static boolean wouldRestartOnlyForPlatformSettings(StatefulSet existing, StatefulSet wanted) {
         return existing.getMetadata().getName().equals(wanted.getMetadata().getName())

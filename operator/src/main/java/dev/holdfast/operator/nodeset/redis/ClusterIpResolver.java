@@ -32,9 +32,9 @@ final class ClusterIpResolver {
 
     /**
      * Caches the ClusterIP of a managed node, and returns its endpoint. Only a node of the cluster-wide node set also
-     * gets its ClusterIP Service as a fallback host. Older sidecars do not use that Service for other sets. With it,
-     * the operator would reach a replaced node before they do, and evict the next one too early; see decision 66 in
-     * docs/decisions.md.
+     * gets its ClusterIP Service as a fallback host. Older sidecars do not use that Service for other sets. If the
+     * operator used it there, it would reach a replaced node before they do, and evict the next one too early; see
+     * decision 66 in docs/decisions.md.
      */
     Endpoint registerEndpoint(Endpoint node, RedisNodeSet set) {
         if (set.getSpec().external() != null) {
