@@ -15,8 +15,9 @@ import org.jspecify.annotations.Nullable;
  * One acquire request with its retries, which all have the same request ID. Only one thread uses it.
  *
  * <p>A request whose response was lost may have acquired its keys. Repeating it unchanged could double its wait, so a
- * retry first goes without a wait. If the sidecar knows the ID, it rejects that retry as a duplicate. The caller then
- * repeats the original request, to which the sidecar responds at once.
+ * request with a timed wait is first retried with a zero wait. If the sidecar has received the original, it rejects
+ * that retry, which has the same ID but a different wait, as a duplicate. The caller then repeats the original request,
+ * to which the sidecar responds at once.
  */
 final class AcquireRequest implements Supplier<CompletableFuture<Response>> {
 
@@ -63,7 +64,8 @@ final class AcquireRequest implements Supplier<CompletableFuture<Response>> {
 
     private CompletableFuture<Response> sendWithTimeout(WaitOptions options, Duration timeout) {
         CompletableFuture<Response> call = sender.apply(options);
-        // The timeout is on a copy and cancels the original, because only a cancellation closes the connection.
+        // A future that times out leaves its connection open, while a cancelled one closes it. So put the timeout on a
+        // copy of the future, and cancel the original when the copy completes.
         call.copy()
                 .orTimeout(timeout.toNanos(), TimeUnit.NANOSECONDS)
                 .whenComplete((response, failure) -> call.cancel(true));

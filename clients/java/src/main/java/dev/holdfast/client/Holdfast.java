@@ -360,8 +360,8 @@ public final class Holdfast implements AutoCloseable {
      */
     @Override
     public void close() {
-        // Set isClosed first, so that a concurrently acquired lease is not missed: it is either in openLeases already,
-        // or its creator sees the flag.
+        // Set isClosed first, so that a concurrently acquired lease is also told to stop: it is either in openLeases
+        // already, or newLease sees the flag.
         isClosed = true;
         openLeases.forEach(Lease::notifyClientClosed);
         leadersByLock.values().forEach(Leader::wakeWorkerToPollNow);
@@ -406,8 +406,8 @@ public final class Holdfast implements AutoCloseable {
     /**
      * Sends a request, and retries it after each {@link IOException}.
      *
-     * @param retryTimeout how long to retry. A quick failure is retried at least once, because the sidecar may only have
-     *     closed an idle connection.
+     * @param retryTimeout how long to retry. Even after this timeout, a failure within the first {@link #RETRY_DELAY}
+     *     is retried, because the sidecar may only have closed an idle connection.
      * @param retryDelay supplies the delay before each retry
      * @throws HoldfastException if a retry cannot help, if the time is over, or if the client is closed
      */

@@ -58,8 +58,8 @@ final class HttpSidecar implements Sidecar {
     private final AtomicBoolean hasWarnedThatSidecarIgnoresWorkerIds;
 
     /**
-     * The instance that belongs to no worker, from which {@link #forWorker} derives the others. In that instance, this
-     * field is {@code this}.
+     * The client's original instance, from which {@link #forWorker} derives one for each worker (a call of
+     * {@link Leader#run} or {@link ShardedLock#run}). In the original instance, this field refers to itself.
      */
     private final HttpSidecar rootSidecar;
 
@@ -112,9 +112,10 @@ final class HttpSidecar implements Sidecar {
     }
 
     /**
-     * Holds the HTTP client, and lets it be garbage-collected after {@link #dropStrongReference}. Java 17 cannot close an HTTP
-     * client, and stops its thread only when the client is unreachable. That thread refers to the application's class
-     * loader, which often refers to this object. So that method leaves only a weak reference.
+     * Holds the HTTP client, and lets it be garbage-collected after {@link #dropStrongReference}. Java 17 cannot close
+     * an HTTP client, and stops its thread only when the client is unreachable. That thread refers to the application's
+     * class loader, which often refers to this object. A strong reference from here would therefore keep the client and
+     * its thread alive forever.
      */
     private static final class SharedHttpClient {
 
@@ -176,8 +177,8 @@ final class HttpSidecar implements Sidecar {
     }
 
     private CompletableFuture<Response> acquire(String lock, HttpRequest.Builder request, WaitOptions waitOptions) {
-        // After a holder has crashed, the sidecar waits for its lease and for lockDelay, even if the caller's wait is
-        // shorter.
+        // The HTTP timeout must allow for a crashed holder: the sidecar then waits for that holder's lease to expire
+        // and for lockDelay to pass, even if the caller's wait is shorter.
         Duration waiting = (waitOptions.hasWaitForCondition() ? MAX_LEASE_OR_LOCK_DELAY : waitOptions.maxWait())
                 .plus(MAX_LEASE_OR_LOCK_DELAY);
         ResponseParser<Response> responseParser = (status, body) -> switch (status) {
@@ -342,8 +343,9 @@ final class HttpSidecar implements Sidecar {
     }
 
     /**
-     * Polls which shards this pod owns. It never sends the query parameter {@code finished}, which would let the
-     * sidecar release moving shards at once, because the shards' threads keep working during a poll.
+     * Polls which shards this pod owns. The query parameter {@code finished} would let the sidecar immediately release
+     * the shards that are moving to another pod. This client never sends it, because the shards' threads keep working
+     * during a poll.
      */
     @Override
     public CompletableFuture<Response> pollShards(String lock, boolean wantsMore) {
@@ -355,8 +357,8 @@ final class HttpSidecar implements Sidecar {
                         updateWorkerTimingsAndWarnOfOldSidecar(lock, body);
                         return parseShardAssignment(body);
                     }
-                    // The lock is not of mode Shards. A lock without shards rejects the query parameter "more" with
-                    // 400.
+                    // Detect a lock that is not of mode Shards. Such a lock reports another mode, or rejects the query
+                    // parameter "more" with 400 if the request had it.
                     if ((status == 200 && !mode.isEmpty()) || (status == 400 && !wantsMore)) {
                         throw new HoldfastException(
                                 lock

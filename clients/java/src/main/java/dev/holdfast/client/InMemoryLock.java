@@ -40,7 +40,8 @@ final class InMemoryLock {
             String leaseId, WaitOptions options, long waitingSinceNanos, CompletableFuture<Response> responseFuture) {}
 
     /**
-     * Queues a caller, and returns its grant, or its refusal after the wait.
+     * Queues a caller for the lock. The result completes with a grant, or with a refusal if the caller's wait ends
+     * first.
      *
      * @param leaseId empty for a leadership
      */
@@ -49,8 +50,8 @@ final class InMemoryLock {
         waiters.add(new Waiter(leaseId, waitOptions, System.nanoTime(), answer));
         grantToNextWaiter();
         NotHeld refusal = new NotHeld("another pod holds it", isKeptAfterRelease());
-        // Imitate a real sidecar: it refuses a call with a zero wait only when the holder next renews, which takes up
-        // to a third of the lease.
+        // Imitate a real sidecar. A request that waits for the holder's next renewal is refused only after a third of
+        // the lease, the renewal interval, unless the key is blocked by keepFor. Others wait for their maxWait.
         Duration maxWait =
                 waitOptions.waitFor().equals(WaitOptions.WAIT_UNTIL_HOLDER_RENEWS_OR_VANISHES) && !isKeptAfterRelease()
                         ? LEASE_DURATION.dividedBy(3)

@@ -181,8 +181,9 @@ public final class InMemoryLocks {
 
         @Override
         public CompletableFuture<Response> renew(String lock, Held held) {
-            Held first =
-                    splitByKey(held).get(0); // The first key stands for all, because a lock's keys hand over together.
+            // Of a multi-key lease, only the first key is renewed. Its response also shows a hand-over of the others,
+            // because all keys of a lock hand over together.
+            Held first = splitByKey(held).get(0);
             Response response = lockFor(lock, first.leaseId()).renew(first);
             return CompletableFuture.completedFuture(
                     response instanceof Held renewed

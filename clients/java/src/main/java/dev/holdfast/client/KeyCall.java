@@ -125,8 +125,9 @@ final class KeyCall {
     }
 
     /**
-     * Makes one attempt to acquire a key, which waits until the current holder renews or releases it, or has crashed.
-     * If the lease has expired on arrival, the result is empty, and the request is not repeated.
+     * Makes one attempt to acquire a key. If the key is held, the attempt fails when the holder renews it, and succeeds
+     * if the holder releases it or has crashed. If the granted lease has already expired when the response arrives, the
+     * result is empty, and the request is not repeated.
      */
     Result attemptOnceUnlessHolderRenews() throws InterruptedException {
         return newQueuedCall()
@@ -208,8 +209,9 @@ final class KeyCall {
             if (result.lease().isPresent() || (isWaitOver && reply.response() instanceof NotHeld)) {
                 return result;
             }
-            // The key was granted, but its lease was unusable. Throw instead of returning empty, because the caller
-            // would take that to mean that another process is doing the work.
+            // If the wait is over at this point, the key was granted, but its lease had already expired or was being
+            // handed over. After too many such grants, throw. An empty result would tell the caller that another
+            // process is doing the work.
             if (isWaitOver && ++unusableGrants == MAX_UNUSABLE_GRANTS_AFTER_WAIT_ENDS) {
                 throw new HoldfastException(
                         "each lease of " + leaseName + " was over when the sidecar's answer came; raise"
@@ -244,8 +246,9 @@ final class KeyCall {
     }
 
     /**
-     * Releases a lease that has already expired in this client. If the request reached the sidecar late, the lease is
-     * still valid there, and the sidecar would refuse the next request.
+     * Releases a lease that has already expired in this client. The client counts the validity from when it sent the
+     * request. So if the request was delayed, the lease is still valid in the sidecar, which would refuse the next
+     * request for the key.
      */
     private void releaseExpiredGrant(Held held) throws InterruptedException {
         try {
@@ -285,7 +288,8 @@ final class KeyCall {
     private Response awaitWithLivenessChecks(CompletableFuture<Response> call)
             throws InterruptedException, ExecutionException {
         Duration period = hasHardTimeout ? PING_INTERVAL_FOR_CALL_WITH_TIMEOUT : PING_TIMEOUT;
-        // With a timeout, the first ping is sent early enough to time out when the wait ends.
+        // Pings normally start only after the request's wait. A call with a hard timeout starts them earlier, so that
+        // it detects a frozen sidecar at about the time when its timeout ends.
         Duration timeWithoutPings = hasHardTimeout
                 ? waitTimeOfNextRequest().minus(PING_TIMEOUT_FOR_CALL_WITH_TIMEOUT)
                 : waitTimeOfNextRequest();
@@ -302,8 +306,8 @@ final class KeyCall {
                     && maxWait.compareTo(Duration.ZERO) > 0
                     && remainingWait().isZero()
                     && !awaitCompletion(call, PING_INTERVAL_FOR_CALL_WITH_TIMEOUT.multipliedBy(2))) {
-                // Leave the request running, and release its lease if one comes. After a cancellation, the next request
-                // would wait for the whole lockDelay again.
+                // The call's timeout has passed. Leave the request running, and release its lease if one comes. If it
+                // were cancelled, the next request for the key would have to wait for the whole lockDelay again.
                 call.thenAccept(late -> {
                     if (late instanceof Held held) {
                         release(held);

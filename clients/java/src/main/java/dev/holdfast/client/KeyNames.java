@@ -50,8 +50,8 @@ final class KeyNames {
     }
 
     /**
-     * Returns the name under which a resource stores the key's fencing tokens. It escapes the number sign, because
-     * {@link Lease#fence} uses that to append a slot.
+     * Returns the name under which a resource stores the key's fencing tokens. It escapes {@code #} in the key, because
+     * {@link Lease#fence} appends {@code #} and the slot number to this name.
      */
     static String fenceName(String lock, String key) {
         return lock + '/' + key.replace("%", "%25").replace("#", "%23");

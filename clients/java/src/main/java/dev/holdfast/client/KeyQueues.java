@@ -15,8 +15,9 @@ import org.jspecify.annotations.Nullable;
 final class KeyQueues {
 
     /**
-     * How many permits of the shared pool only multi-key calls may take. With more permits in a queue, a multi-key call
-     * is less often stuck behind a call that waits for an unrelated key.
+     * The number of permits in the shared pool that are reserved for the queues of multi-key calls. Each permit lets
+     * one more call go to the sidecar. With more permits in a queue, a multi-key call is less often stuck behind a call
+     * that waits for an unrelated key.
      */
     private static final int SHARED_PERMITS_RESERVED_FOR_MULTI_KEY_CALLS = 64;
 
@@ -38,8 +39,8 @@ final class KeyQueues {
         /** Calls that have timed out in another queue. Each sends one last request, which does not wait. */
         FINAL_ATTEMPT(4, 4),
         /**
-         * Probes: the non-waiting requests that calls send first while many calls are in flight. One queue serves all
-         * keys.
+         * Probes. While many calls are in flight, each call first tries to acquire its keys without waiting, and that
+         * request is its probe. One queue serves all keys.
          */
         PROBE(64, 64);
 

@@ -14,8 +14,8 @@ public final class Leader {
     private static final Logger LOG = System.getLogger(Leader.class.getName());
 
     /**
-     * How long the sidecar may hold a standby's poll open. Only an older sidecar does that; a current one responds at
-     * once.
+     * The long-poll timeout: how long the sidecar may delay its response while this process is not the leader. Only an
+     * older sidecar does that; a current one responds at once.
      */
     private static final Duration LONG_POLL_TIMEOUT = Duration.ofSeconds(30);
 
@@ -115,8 +115,9 @@ public final class Leader {
                 worker.sleepUnlessWoken(worker.pollInterval());
                 return false;
             }
-            // Never start work twice with the same fencing token. The resign request of the first run may still be in
-            // flight, and would release the lock while the new work runs.
+            // Never start work twice with the same fencing token. When the earlier work under this token ended, it sent
+            // a request to resign. That request may still be in flight, and would release the lock while the new work
+            // runs.
             boolean isTokenUsed = lastUsedFencingToken == held.fencingToken();
             lastUsedFencingToken = held.fencingToken();
             try (Lease lease =

@@ -33,7 +33,10 @@ public final class Lease implements AutoCloseable {
 
     private static final Logger LOG = System.getLogger(Lease.class.getName());
 
-    /** Who first set the interrupt flag of the work's thread, as determined when the work had to stop. */
+    /**
+     * Who set the interrupt flag of the work's thread first: this client, because the work had to stop, or the
+     * application before that. It is {@code NOBODY} until the work has to stop.
+     */
     private enum InterruptSource {
         NOBODY,
         CLIENT,
@@ -109,7 +112,8 @@ public final class Lease implements AutoCloseable {
 
     /**
      * The longest validity that the sidecar has granted so far, from which renewal intervals and margins are derived.
-     * The first grant alone would not do, because it is short if the lease was close to expiry at that time.
+     * The validity in the first response is not used alone, because it is short if the lease was close to expiry at
+     * that time.
      */
     private volatile Duration longestGrantedValidity;
 
@@ -496,8 +500,10 @@ public final class Lease implements AutoCloseable {
      * @param sentAtNanos the {@link System#nanoTime} just before the request was sent
      */
     void applyResponse(Response response, long sentAtNanos) {
+        // Check the local deadline before applying the response. If this process was paused past the deadline, that
+        // pause is then reported as the cause of the loss, instead of the sidecar's refusal that results from it.
         if (timeUntilWorkMustStop().isNegative()) {
-            markLost(describeExpiry()); // Check the local deadline first, so that a stall is reported as the cause.
+            markLost(describeExpiry());
         }
         lastSidecarResponseAtNanos = System.nanoTime();
         if (response instanceof Held held && held.fencingToken() == fencingToken()) {
@@ -589,8 +595,8 @@ public final class Lease implements AutoCloseable {
                     + TimeUnit.NANOSECONDS.toMillis(totalProcessStallNanos())
                     + " ms, so it could not renew the lease; give it more CPU, or shorten its garbage collections";
         }
-        // A healthy sidecar responds once per renewal interval. The threshold is longer, half of the validity, because
-        // a renewal may still be in flight.
+        // The sidecar counts as responsive if it has responded within half of the validity. That is longer than the
+        // renewal interval, because a renewal may still be in flight.
         boolean isSidecarResponsive =
                 System.nanoTime() - lastSidecarResponseAtNanos < longestGrantedValidity.toNanos() / 2;
         return isSidecarResponsive
@@ -611,7 +617,8 @@ public final class Lease implements AutoCloseable {
         long usual = pollAfter.isZero()
                 ? longestGrantedValidity.toNanos() / (initialGrant.leaseId().isEmpty() ? 10 : 3)
                 : pollAfter.toNanos();
-        // Renew earlier after a slow response, which has already used up a part of its validity.
+        // Renew earlier if little validity is left, as after a slow response: when half of the remaining time has
+        // passed, but no sooner than a tenth of the usual interval.
         return Duration.ofNanos(Math.min(usual, Math.max(timeUntilWorkMustStop().toNanos() / 2, usual / 10)));
     }
 
@@ -620,7 +627,8 @@ public final class Lease implements AutoCloseable {
      * reserved for stopping.
      */
     private Duration timeUntilWorkMustStop() {
-        // Read the validity before the deadline, because extendDeadline writes them in the opposite order.
+        // Read longestGrantedValidity before validUntilNanos, because extendDeadline writes them in the opposite order.
+        // Otherwise a concurrent renewal could pair the old deadline with a new, larger reserve.
         Duration reserve = longestGrantedValidity.dividedBy(10);
         return Duration.ofNanos(validUntilNanos - System.nanoTime()).minus(reserve);
     }

@@ -18,8 +18,8 @@ import java.util.function.BiConsumer;
 record MaxHoldCheck(Sidecar sidecar, Held grant) {
 
     /**
-     * How many times to query again if the sidecar reports that a lease has ended, but not why. Its expiry timer, which
-     * records the reason, may fire late.
+     * How many times to query again if the sidecar reports that a lease has ended, but not why. The sidecar records the
+     * reason only when its expiry timer fires, which may be late.
      */
     private static final int MAX_RETRIES_TO_LEARN_WHY_LEASE_ENDED = 5;
 

@@ -27,7 +27,10 @@ final class PodKeyLimiter {
      */
     private static final int MAX_PENDING_CANCELLATIONS = 4;
 
-    /** How long a call without priority waits before it may use the keys that are set aside for priority calls. */
+    /**
+     * How long a call without priority waits before it may use the part of the pod's key limit that is set aside for
+     * priority calls.
+     */
     private static final Duration DELAY_BEFORE_REGULAR_CALL_USES_RESERVED_KEYS = Duration.ofMillis(100);
 
     private final Set<KeyReservation> priorityWaiters = new LinkedHashSet<>();
@@ -53,15 +56,17 @@ final class PodKeyLimiter {
     /**
      * Waits until this many keys fit into the pod's limit. The caller must free the result.
      *
-     * @param hasPriority whether the call goes ahead of others, and may use the keys that are set aside for such calls
+     * @param hasPriority whether the call goes ahead of others, and may use the part of the limit that is set aside for
+     *     such calls
      * @throws HoldfastException if the keys do not fit within the timeout
      */
     KeyReservation reserveKeys(int keyCount, boolean hasPriority, long timeoutNanos) throws InterruptedException {
         KeyReservation reservation = new KeyReservation(keyCount);
         boolean isAdmitted = false;
         try {
-            // A regular call may also use the keys that are set aside for priority calls. It must first wait briefly,
-            // and the keys of all calls must then still fit into the pod's limit.
+            // A part of the pod's key limit is set aside for priority calls. A regular call may use that part too, but
+            // only after a short delay, and only if the keys of all calls, including waiting ones, still fit into the
+            // limit.
             boolean needsReservedKeys = addWaitingKeysAndCheckIfReserveNeeded(keyCount) && !hasPriority;
             if (needsReservedKeys) {
                 clock.sleep(DELAY_BEFORE_REGULAR_CALL_USES_RESERVED_KEYS);
@@ -80,8 +85,9 @@ final class PodKeyLimiter {
     }
 
     /**
-     * Counts the cancellation of an interrupted request, and that request's keys, until the caller frees the result. A
-     * cancellation costs the sidecar more than an acquisition, so regular calls wait while too many are pending.
+     * Records that an interrupted acquire request is being cancelled in the sidecar. Until the caller frees the result,
+     * the cancellation counts as pending, and the request's keys count toward the pod's limit. A cancellation costs the
+     * sidecar more than an acquisition, so regular calls wait while too many are pending.
      */
     synchronized KeyReservation trackCancellation(int keyCount) {
         KeyReservation reservation = new KeyReservation(keyCount);
@@ -92,8 +98,9 @@ final class PodKeyLimiter {
     }
 
     /**
-     * Returns a random backoff that grows by a millisecond with each key that is held or requested, so that all calls
-     * together retry about a thousand times a second at most.
+     * Returns the delay before a failed request is retried: one millisecond for each key that is held or requested, but
+     * at least {@link Holdfast#RETRY_DELAY}, plus random jitter. So all calls together retry about a thousand times a
+     * second at most.
      */
     synchronized Duration retryDelay() {
         long millis = Math.max(Holdfast.RETRY_DELAY.toMillis(), heldOrRequestedKeyCount);
@@ -107,8 +114,8 @@ final class PodKeyLimiter {
     }
 
     /**
-     * Adds a new call's keys to the count of waiting keys. Returns true if the call fits only by using the keys that
-     * are set aside for priority calls, and the keys of all calls together are within the pod's limit.
+     * Adds a new call's keys to the count of waiting keys. Returns true if the call needs the part of the pod's key
+     * limit that is set aside for priority calls, and the keys of all calls together are within the whole limit.
      */
     private synchronized boolean addWaitingKeysAndCheckIfReserveNeeded(int keyCount) {
         heldRequestedOrWaitingKeyCount += keyCount;

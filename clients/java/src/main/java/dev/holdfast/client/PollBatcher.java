@@ -15,9 +15,9 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Batches the polls of all {@link Leader#run} calls of one client. From the second call on, they share one event
- * stream, and their polls are combined into one request, because a request costs the sidecar many times as much as each
- * poll in it. Thread-safe.
+ * Batches the polls of all {@link Leader#run} calls of one client. Once two of them run at the same time, they share
+ * one event stream, and their polls are combined into one request. That is cheaper, because an HTTP request costs the
+ * sidecar many times as much as each poll in it. Thread-safe.
  */
 final class PollBatcher {
 
@@ -41,8 +41,9 @@ final class PollBatcher {
     }
 
     /**
-     * One worker's poll that waits for the next batch. Each worker submits its own poll. If a batch covered all workers
-     * automatically, the sidecar would not notice that one has exited or is blocked.
+     * One worker's poll that waits for the next batch. A poll shows the sidecar that its worker is alive, so each
+     * worker submits its own. If a batch covered all workers automatically, the sidecar would not notice that one has
+     * exited or is blocked.
      */
     private record PendingPoll(WorkerState worker, String json, CompletableFuture<Optional<Value>> response) {}
 
@@ -53,7 +54,10 @@ final class PollBatcher {
     /** Closes the shared event stream. Null until a second worker has joined, and after the last one has left. */
     private @Nullable Runnable closeEventStream;
 
-    /** Whether the workers share a stream and batch their polls. It is reset if an older sidecar rejects a batch. */
+    /**
+     * Whether the workers share a stream and batch their polls. It turns false if the sidecar rejects a batch, as an
+     * older one does, or does not return one result for each poll.
+     */
     private volatile boolean isBatching;
 
     private boolean isBatchScheduledOrInFlight;

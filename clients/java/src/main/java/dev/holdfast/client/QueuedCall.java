@@ -70,8 +70,9 @@ final class QueuedCall {
             Duration.ofMillis(100).toNanos();
 
     /**
-     * The minimum time that a non-waiting request (a probe or a final attempt) waits for a permit of its queue, even if
-     * the call's timeout has already passed.
+     * The minimum timeout for getting a permit from the client-side queue of probes or of final attempts. Both are
+     * acquire requests that do not wait for the key. They get this much time even if the call's timeout has already
+     * passed.
      */
     private static final Duration MIN_PERMIT_WAIT_FOR_PROBE_OR_FINAL_ATTEMPT = Duration.ofSeconds(1);
 
@@ -135,8 +136,8 @@ final class QueuedCall {
      */
     Result sendThroughQueues(QueueKind kind, Duration wait, AcquireAttempt attempt, AcquireAttempt nonWaitingAttempt)
             throws InterruptedException {
-        // Join the final-attempt queue now, although this call may never need it. That keeps the queue, and the refusal
-        // that it caches, alive while any call for these keys is running.
+        // Join the final-attempt queue now, although this call needs it only if its wait ends. A queue is discarded
+        // when its last call leaves, so this keeps the refusal that it caches while any call for these keys is running.
         try (KeyQueue finalQueue = joinQueue(QueueKind.FINAL_ATTEMPT, String.join("\n", keys))) {
             AcquireAttempt waiting = () -> sendProbingFirstIfManyCallsInFlight(attempt, nonWaitingAttempt, false);
             Result result = kind == QueueKind.WATCH_HOLDER
@@ -152,8 +153,8 @@ final class QueuedCall {
 
     /**
      * Sends the call's request. If many calls are in flight, it first sends a non-waiting probe, and sends the waiting
-     * request only after a refusal. Probes are limited, so that renewals and releases never queue behind many
-     * acquisitions.
+     * request only after a refusal. Only a limited number of probes run at once, so that renewals and releases never
+     * queue behind many acquisitions.
      *
      * @param isFinalAttempt whether this is a final attempt, for which the refusal of the probe is the result
      */

@@ -83,7 +83,7 @@ final class ShardThread {
         WorkLogger logger = new WorkLogger(LOG, "the work of shard " + shard.number() + " of " + lock);
         try {
             lease.run(held -> runRounds(work), logger);
-        } catch (Exception | Error e) { // Errors count too, because a poison message can overflow the stack.
+        } catch (Exception | Error e) { // Includes errors, because bad input can overflow the work's stack.
             if (e instanceof LeaseLostException lost && lost.lease == lease) {
                 logger.logWhyWorkStopped(lost);
             } else {

@@ -74,7 +74,8 @@ final class ShardThreadManager {
             Runnable pollAgain) {
         updateRunningShards(shardAssignment, sentAtNanos);
         shardAssignment.shards().forEach((number, assignedShard) -> {
-            // If the shard count has changed, any old shard may overlap this one, so all of them must end first.
+            // Earlier work for the same shard must end first. If the shard count has changed, so must the work of all
+            // shards under the old count, because any of them may overlap this one.
             List<ShardThread> conflicting = runningThreads().stream()
                     .filter(worker ->
                             worker.shard().number() == number || worker.shard().of() != shardAssignment.shardCount())
@@ -87,8 +88,9 @@ final class ShardThreadManager {
                     conflicting.get(0).runWhenEnded(pollAgain);
                 }
             } else if (isTokenUsed || assignedShard.held().isHandingOver()) {
-                // Never start work twice with the same fencing token. The resign request of the first run may still be
-                // in flight, and would release the shard while the new work runs.
+                // Never start work twice with the same fencing token. When the earlier work under this token ended, it
+                // sent a request to resign. That request may still be in flight, and would release the shard while the
+                // new work runs. A shard that is already being handed over gets no work either.
                 newShardThread(shardAssignment, assignedShard, sentAtNanos).resignWithoutWork();
             } else if (assignedShard.held().validFor().toNanos() > System.nanoTime() - sentAtNanos) {
                 newShardThread(shardAssignment, assignedShard, sentAtNanos).start(work, beforeResigning);

@@ -161,7 +161,8 @@ public final class ShardedLock {
 
         /**
          * Keeps polling, uninterruptibly, until all work has ended, because the sidecar delays the hand-over of the
-         * shards only as long as these polls arrive.
+         * shards only as long as these polls arrive. With an older sidecar, which ignores worker IDs, this only waits
+         * for the work.
          */
         private void pollUntilAllWorkEnded() {
             Duration delay = Holdfast.RETRY_DELAY;
@@ -181,8 +182,8 @@ public final class ShardedLock {
         }
 
         /**
-         * During shutdown, ends this pod's membership in the lock. During shutdown, it must run before a shard is
-         * resigned. Otherwise the free shard would be assigned to this pod again.
+         * Ends this pod's membership in the lock if this run is shutting down or the client is closed. It must be
+         * called before a shard is resigned. Otherwise the free shard would be assigned to this pod again.
          */
         private void leaveIfShuttingDown() {
             if (isShuttingDown || holdfast.isClosed()) {
@@ -198,8 +199,8 @@ public final class ShardedLock {
             if (!hasSentLeaveRequest) {
                 hasSentLeaveRequest = true;
                 if (worker.sidecarIgnoresWorkerIds()) {
-                    // Disconnect first: an older sidecar counts the end of a stream as a poll, which would make the pod
-                    // a member again.
+                    // Close the event stream before leaving. An older sidecar counts the end of a stream as a poll, and
+                    // a poll after the leave request would make the pod a member again.
                     closeEventStream.run();
                 }
                 // Try twice, because the sidecar may only have closed an idle connection.

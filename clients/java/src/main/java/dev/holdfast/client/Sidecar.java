@@ -57,7 +57,11 @@ interface Sidecar {
      */
     CompletableFuture<Response> renew(String lock, Held held);
 
-    /** Returns the state of a key's lease without renewing it. Locks in memory, which have no {@code maxHold}, report no reason. */
+    /**
+     * Returns whether a key's lease is still held, or else why it has ended, without renewing it. The default is for
+     * the in-memory locks. They have no {@code maxHold}, so it always reports that the lease has ended for another
+     * reason.
+     */
     default CompletableFuture<Response> inspectLease(Held held) {
         return CompletableFuture.completedFuture(new Response.LeaseEnded(Response.LeaseEnded.Reason.OTHER));
     }
@@ -70,7 +74,8 @@ interface Sidecar {
 
     /**
      * Runs {@code onChange} when {@link #renew} may have a new response, and returns a task that unsubscribes. Only the
-     * in-memory locks implement this, because a real sidecar has no events for a single lease.
+     * in-memory locks implement this. The default never runs the callback, because a real sidecar has no events for a
+     * single lease.
      */
     default Runnable subscribeToLease(String lock, Held held, Runnable onChange) {
         return () -> {};
@@ -90,15 +95,14 @@ interface Sidecar {
     Runnable subscribeToLock(String lock, Runnable onChange);
 
     /**
-     * Subscribes a worker that campaigns for a leadership to the lock's events, and returns a task that unsubscribes.
-     * Run the returned task only after all its work has ended, because the sidecar takes the disconnect as proof of
-     * that.
+     * Subscribes a leader candidate to the lock's events, and returns a task that unsubscribes. Run that task only
+     * after the candidate's work has ended, because the sidecar takes the disconnect as proof that it has.
      */
     default Runnable subscribeAsLeaderCandidate(String lock, Runnable onChange) {
         return subscribeToLock(lock, onChange);
     }
 
-    /** Releases one shard at once. */
+    /** Releases one of this pod's shards immediately. */
     CompletableFuture<Response> resignShard(String lock, Held shard);
 
     /**
@@ -213,7 +217,7 @@ interface Sidecar {
             enum Reason {
                 MAX_HOLD,
                 OTHER,
-                /** The sidecar has restarted, or has not recorded the reason yet. */
+                /** The sidecar does not know why the lease ended: it has restarted, or has not recorded that yet. */
                 UNKNOWN
             }
         }
@@ -224,7 +228,10 @@ interface Sidecar {
          */
         record DuplicateRequest() implements Response {}
 
-        /** The sidecar has rejected {@link WaitOptions#waitingOnlyIfHolderIsOverdue} as malformed, as versions up to 0.0.5 do. */
+        /**
+         * The response of a sidecar up to version 0.0.5 to {@link WaitOptions#waitingOnlyIfHolderIsOverdue}. It does
+         * not know that option, and rejects the request as malformed.
+         */
         record UnsupportedWaitFor() implements Response {}
 
         /**

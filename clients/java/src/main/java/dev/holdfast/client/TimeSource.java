@@ -7,7 +7,8 @@ import java.util.concurrent.TimeUnit;
 
 /**
  * The clock and the blocking operations that acquire requests and their queues use, so that tests can simulate time.
- * Leases always use {@link System#nanoTime}, and the two are compared, so this clock must have the same origin.
+ * Leases always use {@link System#nanoTime}, and compare it with readings of this clock, so both must have the same
+ * origin.
  */
 interface TimeSource {
 

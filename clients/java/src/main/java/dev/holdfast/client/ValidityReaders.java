@@ -21,8 +21,9 @@ final class ValidityReaders {
     private final Map<Thread, Long> deadlinesByThread = new ConcurrentHashMap<>();
 
     /**
-     * The lease's deadline at the moment when its work ended; empty until then. It caps the deadlines that threads get
-     * afterwards. Otherwise a thread that keeps reading the validity could delay the release forever.
+     * The lease's deadline at the moment when its work ended; empty until then. After that, {@link Lease#validFor}
+     * never reports a later deadline. Otherwise a thread that keeps reading the validity could delay the release
+     * forever.
      */
     private OptionalLong leaseDeadlineWhenWorkEndedNanos = OptionalLong.empty();
 

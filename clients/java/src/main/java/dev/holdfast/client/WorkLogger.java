@@ -46,7 +46,8 @@ record WorkLogger(Logger log, String name) {
                 .limit(MAX_CAUSE_DEPTH)
                 .anyMatch(cause -> cause instanceof InterruptedException
                         || cause instanceof ClosedByInterruptException
-                        // Only this exact class counts, because its subclasses are timeouts.
+                        // Only this exact class counts, because subclasses such as SocketTimeoutException mean a
+                        // timeout.
                         || cause.getClass() == InterruptedIOException.class);
     }
 

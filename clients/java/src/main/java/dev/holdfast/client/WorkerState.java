@@ -50,9 +50,9 @@ final class WorkerState {
     }
 
     /**
-     * Polls, and retries until the sidecar responds. If a grant took longer than the poll interval to arrive, much of
-     * its validity is used up, and new work would lose the lease at once. In that case this polls once more, unless
-     * work is already running.
+     * Polls, and retries until the sidecar responds. If a response that grants a leadership or shards took longer than
+     * the poll interval to arrive, much of its validity is used up, and new work would lose the lease at once. In that
+     * case this polls once more, unless work is already running.
      */
     TimestampedResponse poll(Holdfast holdfast, String lock, Supplier<CompletableFuture<Response>> request)
             throws InterruptedException {

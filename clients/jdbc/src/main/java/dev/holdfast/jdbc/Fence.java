@@ -31,8 +31,9 @@ record Fence(String lockName, long token, FenceTable table) {
 
     /**
      * Returns the primary key of the lock's row in the fence table, which is normally the lock name. A name that
-     * exceeds the limit is shortened to a prefix, {@code #}, and the name's SHA-256. That cannot collide with a real
-     * name, because {@code #} is escaped in keys. This rule must be the same in all library versions.
+     * exceeds the limit is shortened to a prefix, {@code #}, and the name's SHA-256. That cannot collide with an
+     * unshortened name, in which {@code #} precedes only a slot number and is escaped in keys. This rule must be the
+     * same in all library versions.
      *
      * @param maxBytes the maximum length, in UTF-8 bytes
      */

@@ -198,7 +198,10 @@ abstract sealed class FenceSession permits PostgresSession, MySqlSession, H2Sess
         return false;
     }
 
-    /** Begins the read-only transaction that wraps a guarded statement in auto-commit mode. */
+    /**
+     * Begins a temporary read-only transaction for a statement that guarded work runs in auto-commit mode. Such a
+     * statement must not write, because it has no commit at which to check the token.
+     */
     abstract void beginReadOnlyTransaction(List<Fence> fences, boolean isSetupOnly) throws SQLException;
 
     /**

@@ -171,8 +171,8 @@ final class FencedConnection {
         private final String preparedSql;
 
         /**
-         * The SQL of the pending batch. It is checked again at execution, because it may have been added before the
-         * guarded work began.
+         * The SQL of the pending batch. It is validated again at execution, because SQL that was added before
+         * {@link FencedDataSource#run} began has not been checked for statements that commit.
          */
         private final List<String> batchSql = new ArrayList<>();
 

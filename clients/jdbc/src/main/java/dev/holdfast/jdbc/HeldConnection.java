@@ -115,9 +115,9 @@ final class HeldConnection {
     }
 
     /**
-     * Runs an action that stores tokens through this connection. The connection must be idle and writable, and no
-     * schema change may have altered which table the name refers to. Returns the action's result, or empty if the
-     * connection is unsuitable.
+     * Runs an action that stores tokens through this connection. The connection must be idle, writable and used only by
+     * its owner thread, and its session state must be unaltered. If its current schema was switched, the table's name
+     * must be schema-qualified. Returns the action's result, or empty if the connection is unsuitable.
      */
     Optional<List<Fence>> tryLendForStoringTokens(FenceTable table, TokenStoreAction tokenStoreAction)
             throws SQLException {

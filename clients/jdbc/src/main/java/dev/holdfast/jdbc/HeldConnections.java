@@ -45,7 +45,10 @@ final class HeldConnections {
                 : List.of();
     }
 
-    /** Removes the connections that this thread no longer holds, and returns the remaining ones. */
+    /**
+     * Removes this thread's connections that were closed, garbage-collected or used by another thread, and returns the
+     * remaining ones.
+     */
     List<WeakReference<HeldConnection>> pruneAndGetRemaining() {
         List<WeakReference<HeldConnection>> open =
                 Objects.requireNonNullElseGet(threadConnections.get(), ArrayList::new);

@@ -113,7 +113,8 @@ final class MySqlSession extends FenceSession {
 
     @Override
     boolean isTokenWriteConflict(SQLException e) {
-        // Connector/J reports a lock timeout with the SQLSTATE of a deadlock.
+        // Rule out a lock timeout first, because Connector/J reports it with the SQLSTATE of a deadlock, which counts
+        // as a write conflict.
         return !isLockTimeout(e) && (super.isTokenWriteConflict(e) || e.getErrorCode() == ROW_CHANGED_ERROR_CODE);
     }
 
@@ -166,8 +167,8 @@ final class MySqlSession extends FenceSession {
     }
 
     /**
-     * Rejects a connection that is in an XA transaction, where the drivers still report auto-commit as on. The probe is
-     * a COMMIT, which fails inside XA and does nothing outside.
+     * Rejects a connection that is in an XA transaction, where the drivers still report auto-commit as on. To detect
+     * one, this runs a COMMIT, which fails inside XA and does nothing in auto-commit mode.
      */
     @Override
     void requireCanFenceApplicationManagedTransaction() throws SQLException {
@@ -175,8 +176,9 @@ final class MySqlSession extends FenceSession {
     }
 
     /**
-     * Rejects a connection that is in an XA transaction. The probe ends an XA transaction that does not exist, which
-     * changes nothing, but fails with an error code that reveals whether another one is active.
+     * Rejects a connection that is in an XA transaction. To detect one, this runs {@code XA END} with an ID that no
+     * transaction has. That changes nothing and always fails, but the error code reveals whether an XA transaction is
+     * active.
      */
     @Override
     void requireCanFenceExternallyManagedTransaction() throws SQLException {

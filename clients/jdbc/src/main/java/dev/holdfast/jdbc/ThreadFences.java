@@ -37,9 +37,11 @@ record ThreadFences(List<Fence> fences, List<PendingFence> tokensToConfirmOnNewC
 
     /**
      * Stores the unconfirmed tokens again through a newly opened connection, and returns the resulting fences with
-     * nothing unconfirmed. If the connection may have joined an open transaction, or cannot store them, the fences stay
-     * as they are. The original fence of such a token may name a different table. It is kept as well if this connection
-     * finds the token in that table.
+     * nothing unconfirmed. A token is unconfirmed if it was stored through a connection that the thread already held,
+     * because a routing DataSource may have switched to another database since. If the connection may have joined an
+     * open transaction, or cannot store them, the fences stay as they are. If the new connection resolves the table's
+     * name differently, the fence for the original table is kept as well, provided that this connection finds the token
+     * there.
      */
     ThreadFences storeUnconfirmedTokensAgainOn(Connection connection) throws SQLException {
         if (!connection.getAutoCommit()

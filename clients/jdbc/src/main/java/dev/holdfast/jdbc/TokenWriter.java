@@ -16,8 +16,8 @@ import java.util.function.BooleanSupplier;
 final class TokenWriter {
 
     /**
-     * The maximum number of attempts to store a token. A few are enough, because an attempt only loses to another
-     * holder or thread, whose token the next attempt reads.
+     * The maximum number of attempts to store a token. A few are enough: an attempt normally fails only if another
+     * holder or thread has stored its token first, and the next attempt reads that token.
      */
     private static final int MAX_STORE_ATTEMPTS = 8;
 

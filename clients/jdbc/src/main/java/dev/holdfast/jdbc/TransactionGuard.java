@@ -152,8 +152,8 @@ final class TransactionGuard {
     }
 
     /**
-     * Checks the tokens of an externally managed transaction before a savepoint is set, because a rollback to the
-     * savepoint would release row locks taken after it.
+     * Checks the tokens of an externally managed transaction before a savepoint is set. The check locks the tokens'
+     * rows, and a rollback to the savepoint would release those locks if they were taken after it.
      */
     void beforeSavepoint() throws SQLException {
         beforeUnwrap();
@@ -258,8 +258,8 @@ final class TransactionGuard {
             isExternalTransactionKnownWritable = true;
             verifyAndLockTokens(transactionFences);
         } else if (!isReplicaLagCheckDoneOrUnneeded) {
-            // Only read-only transactions need a check for replica lag. Any other transaction has its token checked,
-            // and that fails on a replica.
+            // Only read-only transactions need a check for replica lag. Any other transaction locks its token's row
+            // before it commits, and that fails on a replica.
             if (!isTransactionManagedByApplication || connection.isReadOnly()) {
                 session().rejectLaggingReplica(transactionFences);
             }
@@ -278,8 +278,9 @@ final class TransactionGuard {
             throw writeOutsideTransactionError(null);
         }
         int fetchSize = statement.getFetchSize();
-        // The fetch size is set to 0 below, and restored afterwards. Skip both if it exceeds maxRows: the first fetch
-        // then gets all rows anyway, and drivers would refuse to restore that size.
+        // The commit below closes the cursor, so the fetch size is temporarily set to 0, to load all rows. Leave it
+        // unchanged if it exceeds maxRows: the first fetch then gets all rows anyway, and drivers would refuse to
+        // restore that size.
         boolean fetchesInParts = statement.getMaxRows() == 0 || fetchSize <= statement.getMaxRows();
         connection.setAutoCommit(false);
         try (FenceSession.SqlCleanup end = () -> {

@@ -18,8 +18,8 @@ import net.javacrumbs.shedlock.support.LockException;
  * common. Thread-safe if the previous provider is.
  *
  * <p>Every pod takes Holdfast's lock first, so two pods never end up with one lock each. {@code lockAtLeastFor} is
- * applied to Holdfast's lock only once both are held, so it is released immediately if the previous provider refuses or
- * throws.
+ * applied to Holdfast's lock only once both are held, so that lock is released immediately if the previous provider
+ * refuses or throws.
  */
 public final class MigratingLockProvider implements ExtensibleLockProvider {
 

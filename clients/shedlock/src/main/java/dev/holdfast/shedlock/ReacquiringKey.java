@@ -19,9 +19,9 @@ import org.jspecify.annotations.Nullable;
  * through an outage or a process pause. A reacquisition waits for the key like any other caller, so it preempts neither
  * another pod's run nor that run's {@code lockAtLeastFor}.
  *
- * <p>The sidecar applies {@code maxHold} to each lease separately, so this class enforces it from the first
- * acquisition. An older sidecar does not report the limit, but only that it has ended a lease. With such a sidecar,
- * each reacquisition restarts the count.
+ * <p>The lock's {@code maxHold} limits how long a key may be held. The sidecar applies it to each lease separately, so
+ * this class enforces it from the first acquisition. An older sidecar does not report the limit's value, but only that
+ * the limit has ended a lease. With such a sidecar, each reacquisition gets the full time again.
  */
 final class ReacquiringKey {
 
@@ -30,7 +30,7 @@ final class ReacquiringKey {
     private static final Duration ACQUIRE_TIMEOUT = Duration.ofSeconds(10);
     private static final Duration RETRY_DELAY = Duration.ofMillis(500);
 
-    /** The shortest {@code keepFor} that the sidecar accepts when a key is released. */
+    /** The shortest time for which the sidecar can keep a released key locked ({@code keepFor}). */
     private static final Duration MIN_KEEP_FOR = Duration.ofSeconds(1);
 
     private final Holdfast holdfast;
@@ -89,7 +89,10 @@ final class ReacquiringKey {
         scheduleUnlessClosed(deadline - System.nanoTime(), this::close);
     }
 
-    /** Releases the key, and cancels a pending reacquisition, which could otherwise make all pods skip the next run. */
+    /**
+     * Releases the key, and cancels a pending reacquisition. That could otherwise take the key after the task has
+     * ended, and make all pods skip the next run.
+     */
     void close() {
         Lease last;
         synchronized (this) {

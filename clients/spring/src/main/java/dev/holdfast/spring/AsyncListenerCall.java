@@ -4,8 +4,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 
 /**
- * One invocation of an asynchronous event listener. It runs at most once, on its executor or on a thread that takes it
- * over. Thread-safe.
+ * One invocation of an asynchronous event listener. It runs at most once, either on its executor or, if the executor
+ * does not start it in time, on the thread that waits for it. Thread-safe.
  */
 final class AsyncListenerCall implements Runnable {
 

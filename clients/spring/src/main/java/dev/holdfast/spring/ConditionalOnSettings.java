@@ -18,8 +18,8 @@ import org.springframework.context.aot.AbstractAotProcessor;
 import org.springframework.core.type.AnnotatedTypeMetadata;
 
 /**
- * A condition that matches if all the given properties are set. A {@code Holdfast} or {@code InMemoryLocks} bean, which
- * may provide in-memory locks, can substitute for {@code holdfast.url}.
+ * A condition that matches if all the given properties are set. The property {@code holdfast.url} may be missing if
+ * there is a {@code Holdfast} or {@code InMemoryLocks} bean, because in-memory locks need no sidecar.
  *
  * <p>It always matches in a Spring AOT build, which fixes the set of beans before the pod's properties are known. So a
  * bean with this condition must check the properties again, and be null without them.

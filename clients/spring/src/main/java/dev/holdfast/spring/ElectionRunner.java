@@ -79,7 +79,7 @@ final class ElectionRunner implements SmartLifecycle {
     /**
      * Delays the first run of a scheduled task until this process first becomes the leader. Waits no longer than one
      * lease duration from the start of the election, or one period of the task. It waits even if another pod holds the
-     * lock, because that pod hands over soon if its application has not started yet.
+     * lock, because that pod's application may not have started yet, in which case that pod soon hands the lock over.
      */
     void delayFirstScheduledRunUntilLeader(FirstRunTracker.FirstRun run) throws InterruptedException {
         long waitStartNanos = System.nanoTime();
@@ -119,8 +119,8 @@ final class ElectionRunner implements SmartLifecycle {
     }
 
     /**
-     * Stops the election, and waits for the term's work to finish. If that work is the caller, this returns
-     * immediately.
+     * Stops the election, and waits for the term's listeners and {@link LeaderOnly} calls to finish. If called from one
+     * of them, this returns immediately, and the election stops in the background.
      */
     @Override
     public void stop() {

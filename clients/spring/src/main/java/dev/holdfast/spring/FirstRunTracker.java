@@ -22,7 +22,7 @@ import org.springframework.util.ClassUtils;
 /**
  * Tracks the first run of each {@link LeaderOnly} method that is scheduled relative to startup, as with a fixed rate or
  * delay. That run would come before any leader is elected, so it has to wait for the election. Cron tasks are excluded,
- * because the previous leader may already have done the run. Thread-safe.
+ * because all pods have the same due times, so the previous leader may already have done that run. Thread-safe.
  */
 final class FirstRunTracker implements SmartInitializingSingleton {
 
@@ -31,7 +31,8 @@ final class FirstRunTracker implements SmartInitializingSingleton {
 
     /**
      * A task with at least this period causes a warning, because each rollout restarts its schedule and can keep it
-     * from ever running. Applications are rarely deployed more often than this, so a shorter period is safe.
+     * from ever running. Applications are rarely deployed at shorter intervals than this, so a task with a shorter
+     * period is safe.
      */
     private static final Duration LONG_PERIOD_WARNING_THRESHOLD = Duration.ofHours(1);
 

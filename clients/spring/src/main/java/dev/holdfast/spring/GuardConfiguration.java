@@ -75,7 +75,8 @@ class GuardConfiguration {
 
     /**
      * Creates the {@link LeaderStatus} bean, which joins the election of {@code holdfast.leader}. The bean is lazy,
-     * because an application that does not inject it may run that election itself.
+     * because a client can run only one election per lock, and an application that does not inject the bean may run
+     * that election itself.
      */
     @Bean
     @Lazy

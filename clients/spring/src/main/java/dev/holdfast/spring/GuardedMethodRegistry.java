@@ -113,8 +113,8 @@ final class GuardedMethodRegistry implements BeanPostProcessor, PriorityOrdered,
 
     /**
      * Whether calls on {@code this} from the given superclass go through the proxy. That is the case for
-     * {@code QuartzJobBean} with class-based proxies, because its {@code execute} method is final and so runs on the
-     * proxy itself.
+     * {@code QuartzJobBean} with class-based proxies, because its {@code execute} method is final. The proxy cannot
+     * override that method, so it runs with the proxy as {@code this}.
      */
     private boolean areSelfCallsProxied(Class<?> callingClass) {
         return callingClass.getName().equals("org.springframework.scheduling.quartz.QuartzJobBean")

@@ -26,8 +26,8 @@ import org.springframework.transaction.support.TransactionSynchronizationManager
 
 /**
  * Auto-configures a {@link Holdfast} client and its Spring integrations. It is activated by the property
- * {@code holdfast.url}, or by a bean that is an {@link InMemoryLocks} or one of its clients. In a pod with a sidecar,
- * the environment variable {@code HOLDFAST_URL} sets the property.
+ * {@code holdfast.url}, or by a bean that is an {@link InMemoryLocks} or a client from {@link InMemoryLocks#pod}. In a
+ * pod with a sidecar, the environment variable {@code HOLDFAST_URL} sets the property.
  *
  * <p>A Spring AOT build defines all beans. Those whose properties are not set at startup are then null.
  */

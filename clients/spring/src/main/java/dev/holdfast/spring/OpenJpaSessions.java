@@ -20,8 +20,10 @@ final class OpenJpaSessions {
     private static final String DISABLE_OPEN_IN_VIEW_HINT = "set spring.jpa.open-in-view=false";
 
     /**
-     * The key of a thread-bound marker, which means that this thread's entities will be refreshed once the lock is
-     * acquired. It is bound from {@link #releaseConnectionsBeforeWaitingForKey} to {@link #clearRefreshPending}.
+     * The resource key under which a marker is bound to the thread in Spring's
+     * {@code TransactionSynchronizationManager}. The marker means that this thread's entities will be refreshed once
+     * the lock is acquired. It is bound from {@link #releaseConnectionsBeforeWaitingForKey} to
+     * {@link #clearRefreshPending}.
      */
     private static final String ENTITY_REFRESH_PENDING_MARKER_KEY = OpenJpaSessions.class.getName();
 

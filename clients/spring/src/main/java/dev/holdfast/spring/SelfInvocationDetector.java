@@ -142,7 +142,8 @@ final class SelfInvocationDetector extends ClassVisitor {
         }
 
         /**
-         * Detects {@code this::method}. A bound method reference captures one argument, unlike {@code Type::method}.
+         * Detects {@code this::method}. In bytecode, such a bound method reference captures one argument, its receiver,
+         * while {@code Type::method} captures none.
          */
         @Override
         public void visitInvokeDynamicInsn(String method, String descriptor, Handle factory, Object... arguments) {

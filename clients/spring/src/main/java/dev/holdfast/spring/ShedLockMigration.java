@@ -14,9 +14,10 @@ import org.springframework.beans.factory.config.BeanPostProcessor;
 import org.springframework.context.ApplicationContext;
 
 /**
- * Makes each {@link LockProvider} bean of the application also take Holdfast's lock, if {@code holdfast.shedlock-migration}
- * is set. It replaces the beans instead of adding a primary one, so ShedLock finds both locks by type, by {@code @Primary},
- * and by the name in {@code @LockProviderToUse}. Thread-safe.
+ * Makes each {@link LockProvider} bean of the application also take Holdfast's lock, if
+ * {@code holdfast.shedlock-migration} is set. It replaces the beans instead of adding a primary one, so a task takes
+ * both locks whether ShedLock selects its provider by type, by {@code @Primary}, or by the name in
+ * {@code @LockProviderToUse}. Thread-safe.
  */
 final class ShedLockMigration implements BeanPostProcessor, SmartInitializingSingleton {
 
@@ -44,7 +45,10 @@ final class ShedLockMigration implements BeanPostProcessor, SmartInitializingSin
         return bean;
     }
 
-    /** Fails the startup if a task would take only one of the locks, although the property promises both. */
+    /**
+     * Fails the startup if {@code holdfast.shedlock-migration} is set, but a task would not take both Holdfast's lock
+     * and the previous provider's, or if {@code holdfast.shedlock} names a different lock.
+     */
     @Override
     public void afterSingletonsInstantiated() {
         if (migrationLockProviderIfConfigured().isEmpty()) {
@@ -76,8 +80,8 @@ final class ShedLockMigration implements BeanPostProcessor, SmartInitializingSin
     }
 
     /**
-     * Returns a provider for the migration lock, or empty if migration is not configured. That can happen because a
-     * Spring AOT build always includes this bean.
+     * Returns a provider for the migration lock, or empty if migration is not configured. This bean can exist without
+     * that configuration, because a Spring AOT build always includes it.
      */
     private Optional<HoldfastLockProvider> migrationLockProviderIfConfigured() {
         return readProperty(StarterProperties.SHEDLOCK_MIGRATION_PROPERTY)
