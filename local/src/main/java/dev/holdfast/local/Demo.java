@@ -10,8 +10,8 @@ import java.util.List;
 import java.util.function.Predicate;
 
 /**
- * Implements {@code ./holdfast demo}. It kills and freezes parts of a running cluster, and fails if the lock violates a
- * guarantee.
+ * Implements the launcher script's {@code demo} command. It kills and freezes parts of a running cluster, and fails if
+ * the lock violates a guarantee.
  */
 final class Demo {
     /**

@@ -14,7 +14,10 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 
-/** Implements {@code ./holdfast local}, which runs a local cluster and displays its state until Ctrl-C. */
+/**
+ * Implements the launcher script's {@code local} command, which runs a local cluster and displays its state until
+ * Ctrl-C.
+ */
 final class LocalCommand {
     private static final Duration POLL_INTERVAL = Duration.ofMillis(250);
     private static final Duration POLL_TIMEOUT = Duration.ofMillis(500);

@@ -169,7 +169,8 @@ final class LockDiagnosis {
         }
         if (isShardsMode()) {
             // The API does not report whether a pod has asked for shards. A pod that has asked gets a shard within
-            // seconds, unless there are more pods than shards. So otherwise, a pod without a shard has not asked.
+            // seconds, unless every shard already belongs to a different pod. In any other case, assume that a pod
+            // without a shard has not asked.
             return shardOwners.hasDistinctOwnerPerShard()
                     ? newPodVerdict(pod, READY, "takes part, and has no shard")
                     : newPodVerdict(
@@ -193,7 +194,7 @@ final class LockDiagnosis {
                 why,
                 state == CANNOT,
                 "127.0.0.1:" + api.port(),
-                // These pods have no labels.
+                // Local pods have no labels, so they match no entry of spec.prefer, and all get the last rank.
                 spec.preferred().isEmpty() ? null : spec.preferred().size() + " (no entry matches)",
                 state == HOLDS && !isShardsMode()
                         ? "curl -X POST " + api.url() + "/v1/locks/" + lock.name() + "/resign"
