@@ -57,7 +57,7 @@ record ElectionEventLogger(Election election, BooleanSupplier isCpuStarved) impl
         }
     }
 
-    /** This pod's slot among the lock's holders; 0 if the lock has one holder. */
+    /** This pod's slot among the lock's holders; 0 if the lock has one holder, or this pod does not hold it. */
     private int slot() {
         return election.leadership() instanceof Leadership.Leading leading ? leading.slot() : 0;
     }

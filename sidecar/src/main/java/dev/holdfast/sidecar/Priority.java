@@ -164,8 +164,9 @@ final class Priority {
     }
 
     /**
-     * Whether this pod's application keeps requesting the lock; always false unless the lock's {@code idleUntil} is
-     * {@code Asked}. If true, a holder whose application has never requested the lock should hand it over to this pod.
+     * Whether this pod's application keeps requesting the lock; always false unless the lock gives a pod the idle
+     * priority until its first request ({@link IdleUntil#Asked}). If true, a holder whose application has never
+     * requested the lock should hand it over to this pod.
      */
     private boolean isApplicationWaitingForLock() {
         return isIdleUntilSetTo(IdleUntil.Asked) && workerReport.demand() == Demand.STEADY;
@@ -183,8 +184,9 @@ final class Priority {
             return Standing.FAILING;
         }
         if (priorityFromContainerState == Standing.STARTING) {
-            // If the application is requesting the lock but the pod still counts as starting, it has crashed recently.
-            // It must still rank above a pod whose application has never requested the lock.
+            // A request from the application normally ends the STARTING priority. If the pod still has it although the
+            // application keeps requesting the lock, the application has crashed recently. Use DEGRADED, so that the
+            // pod still ranks above an IDLE one, whose application has never requested the lock.
             return isApplicationWaitingForLock() ? Standing.DEGRADED : Standing.STARTING;
         }
         if (isIdleBecauseLockNeverRequested() || isIdleBecauseNeverReady()) {

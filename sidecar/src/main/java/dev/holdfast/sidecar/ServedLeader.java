@@ -45,7 +45,9 @@ final class ServedLeader implements ServedLock {
         this.config = config;
         this.startPolicy = startPolicy;
         this.onHealthCheckPassed = onHealthCheckPassed;
-        election.setHandOverTimeout(config.handOverTimeout()); // A resumed hand-over needs this before start().
+        // Set the timeout now rather than in start(). A saved lease is resumed before start(), and may be in the middle
+        // of a hand-over.
+        election.setHandOverTimeout(config.handOverTimeout());
     }
 
     Election election() {

@@ -111,9 +111,10 @@ public final class SidecarMain {
     private final ConfigWatch configWatch;
 
     /**
-     * The API server through which requested hand-overs are delayed; empty if they start at once. A hand-over is
-     * delayed if only the application itself can stop its work. It then waits until the application polls the lock or
-     * follows its events, and so would notice the loss.
+     * The sidecar's own HTTP server, if hand-overs that the operator requests must wait; empty if they start at once.
+     * They must wait with the start policy {@code WhenHeld}, unless the kubelet stops the containers when the lock is
+     * lost. Only the application itself can then stop its work. So the server delays the hand-over until the
+     * application polls the lock or follows its events, and so would notice the loss.
      */
     private volatile Optional<ApiServer> apiServerToAwaitWatcherBeforeHandOver = Optional.empty();
 
@@ -314,7 +315,8 @@ public final class SidecarMain {
         HealthServer health = createHealthServer()
                 .onPreStopHook(podTermination::onPreStopHook)
                 .exposeClusterHolderRoute(api);
-        // Start the API before the health server, because the first server adopts the socket that was bound early.
+        // Start the API before the health server, because whichever server starts first gets the socket that was
+        // already bound to the API port.
         Future<?> listening = api.listen(config.apiPort(), config.localDevAddress())
                 .compose(_ -> {
                     sockets.startAccepting();
@@ -411,14 +413,21 @@ public final class SidecarMain {
         podConditions.ifPresent(maintained -> maintained.setCpuStarved(isStarved));
     }
 
-    /** Hands over the auto-renewed keys while no application container is running. */
+    /**
+     * Releases the Mutex keys that the sidecar renews automatically ({@code autoRenew}), if no application container is
+     * running. Does nothing while one is.
+     */
     private void onApplicationRunningChanged(boolean isRunning) {
         if (!isRunning) {
             keyLeaseRegistry.releaseAbandonedAutoRenewKeys();
         }
     }
 
-    /** Limits all leases to the time that is left until the kubelet kills the application. */
+    /**
+     * Prepares for the termination of this pod. From now on, the application is guaranteed no lock beyond the time at
+     * which the kubelet will kill it, and the pod acquires no more shards. If the application polls, its locks are also
+     * released at that time.
+     */
     private void onKillDeadlineKnown(Duration timeUntilKill) {
         enginesByNodeSetUid.values().forEach(nodes -> nodes.promiseNoMoreThan(timeUntilKill));
         locks.all().forEach(ServedLock::stopAcquiring);

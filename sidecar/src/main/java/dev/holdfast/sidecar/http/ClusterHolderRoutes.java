@@ -15,8 +15,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Serves {@code /v1/locks/:lock/here}, which reports whether a pod of this cluster holds a lock. It is meant for cron
- * jobs and load balancers. The response does not guarantee that the lock stays held, so a hand-over never has to wait
- * because of it.
+ * jobs and load balancers. Unlike the response to an application's poll, this one does not guarantee that the lock
+ * stays held for any time. So a hand-over has no such guarantee to wait for.
  */
 final class ClusterHolderRoutes {
 

@@ -17,8 +17,9 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Limits the connections of one sidecar server, and its number of long polls and event streams. At a limit it closes
- * the oldest connection that is idle or has an incomplete request, so that no client can lock others out. If all other
- * connections have a request in progress, it closes the new one. Use it on the server's event loop only.
+ * the oldest connection that is idle or has an incomplete request, so that no client can lock others out. At the
+ * connection limit, one that the client has already half-closed goes first. If all other connections have a request in
+ * progress, it closes the new one. Use it on the server's event loop only.
  */
 final class Connections extends ConnectionLimiter<Connection> {
 

@@ -125,7 +125,9 @@ public final class HealthServer {
                 && stopOnLossGuard
                         .map(StopOnLossGuard::tryGrantValidityForContainerStart)
                         .orElse(true);
-        if (mayStart) { // Grant validity, because the application starts now and relies on its locks.
+        // The application starts now and relies on its locks. So guarantee them for the rest of their current validity,
+        // which makes any hand-over wait that long.
+        if (mayStart) {
             locksRequiredForStart.forEach(lock -> lock.election().promise());
         }
         call.response()

@@ -52,8 +52,9 @@ final class LeaseRoutes {
     }
 
     /**
-     * Lists the keys that this pod holds. The response does not guarantee that they stay held, so a hand-over never has
-     * to wait because of it. Lease ids are omitted, because anyone who knows an id can release that lease.
+     * Lists the keys that this pod holds. Unlike the response for a single lease, this one does not guarantee that they
+     * stay held, and so never delays their release. Lease ids are omitted, because anyone who knows an id can release
+     * that lease.
      */
     private void handleList(Call call) {
         Optional<String> lock = RequestParams.parseQuery(call, "lock").optionalString("lock");

@@ -390,7 +390,9 @@ final class LockWorkers implements WorkerHost {
         if (!report.areAllWorkersGone()) {
             standbyChecksWhileCpuStarved = 0;
         } else if (shards.isPresent() && !hasPodResignedFromShardsLock()) {
-            leaveShardRosterFor(Duration.ZERO); // Leave now, or the pod would get shards for 10 s after the last poll.
+            // No worker is left to process shards, so leave the pods that share them now. Otherwise this pod would keep
+            // getting shards for 10 s after the application's last poll.
+            leaveShardRosterFor(Duration.ZERO);
         }
         onReport.accept(report);
     }

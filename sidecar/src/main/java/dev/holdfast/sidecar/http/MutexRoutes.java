@@ -280,8 +280,10 @@ final class MutexRoutes {
         long waitedNanos = mutex.now().leastSince(requestedAt);
         Duration validFor = lease.grantValidity();
         if (!validFor.isPositive()) {
+            // The key was lost before the client could be told that it holds it. Treat that like a success response
+            // that was never read, so that a retry with the same requestId acquires the key anew.
             lease.trackResponseDelivery()
-                    .run(); // Counts as an unread response, so that a retry can acquire the key again.
+                    .run();
             call.reject(leaseLostProblem());
             return;
         }
@@ -353,8 +355,11 @@ final class MutexRoutes {
                 },
                 lateOutcome -> {
                     if (lateOutcome instanceof Outcome.Acquired(var lease)) {
+                        // The key was acquired, but the client has already disconnected, so count the response as
+                        // unread. That releases the key, unless a retry with the same requestId has already received
+                        // it.
                         lease.trackResponseDelivery()
-                                .run(); // Releases it, unless a retry with this requestId has delivered it.
+                                .run();
                     }
                 });
         return outcome;

@@ -106,7 +106,9 @@ final class ShardRoutes {
         }
         Election election = elections.get((int) shard);
         if (!lock.workers().recordShardResignation(call, election, (int) shard, token)) {
-            lock.shards().asked(false); // Stop accepting shards first, or this one could return before the next poll.
+            // This pod should accept no more shards. Announce that before the release rather than at the next poll, or
+            // the released shard could be assigned to this pod again meanwhile.
+            lock.shards().asked(false);
         }
         CompletableFuture<Boolean> released =
                 lock.workers().endAssignmentOfResigningWorker(call.workerId(), election, token)

@@ -195,7 +195,9 @@ public final class PodConditions implements OwnPod {
         }
         flags.addAll(priorityFlags);
         if (election.isInLongBackoff()) {
-            flags.remove(Flag.ASKING); // Otherwise the operator would report that a worker waits in vain.
+            // This pod has resigned, and will not try to acquire the lock for more than a second. With the flag, the
+            // operator would report as a problem that the application wants the lock and does not get it.
+            flags.remove(Flag.ASKING);
         }
         return flags;
     }
@@ -368,7 +370,9 @@ public final class PodConditions implements OwnPod {
         PodCondition before = desiredConditionsByLock.put(lock, current);
         if (before == null || before.held() != current.held()) {
             lastTransitionTimesByLock.put(lock, wallClock.instant());
-            retryAtNanos = 0; // A change of the holder skips the backoff.
+            // This pod has acquired or lost the lock, or reports it for the first time. Send that at once, even during
+            // the retry backoff after a failed patch.
+            retryAtNanos = 0;
         }
     }
 
@@ -488,8 +492,10 @@ public final class PodConditions implements OwnPod {
                 if (mayHaveChanged) {
                     scheduleResend();
                 }
+                // Assume an outage of the API server only after two resync intervals without a successful response,
+                // because a single failed request does not indicate one.
                 if (elapsedNanos() - applicationCheckedAtNanos
-                        >= RESYNC_INTERVAL.multipliedBy(2).toNanos()) { // One failed request is no outage.
+                        >= RESYNC_INTERVAL.multipliedBy(2).toNanos()) {
                     updateApplicationState(APP_STATE_ASSUMED_DURING_API_SERVER_OUTAGE);
                 }
             }

@@ -195,7 +195,7 @@ final class LeaseMetrics {
         public void ended(String name, Ending ending, long heldNanos) {
             String lock = baseLockName(name);
             // Skip the keys of Mutex locks, whose names contain a slash. The engine does not know why a key was
-            // released, so recordKeyEnded counts those.
+            // released, so their ends are counted separately, when KeyLeaseRegistry reports them.
             if (name.indexOf('/') < 0) {
                 String reason = switch (ending) {
                     case RELEASED -> "released";

@@ -116,8 +116,10 @@ public final class KeyLease implements Grant {
         this.maxHold = lock.maxHold();
         this.id = state.id();
         this.lockName = lock.name();
+        // Check the slot too. A lease that is resumed after a sidecar restart may have a slot above 0, although the
+        // lock has since been changed to a single holder.
         this.allowsMultipleHolders =
-                lock.holders() > 1 || lease.slot() > 0; // A resumed slot may exceed a lowered limit.
+                lock.holders() > 1 || lease.slot() > 0;
         this.key = key;
         this.options = state.options();
         this.caller = state.caller();
@@ -278,7 +280,8 @@ public final class KeyLease implements Grant {
                             + " is above the maxLeaseDuration " + DurationText.format(maxDuration)
                             + " of the lock or its node set; shorten leaseDuration, and renew the lease for as long as you need the key");
         }
-        // The limit may have been lowered since the last request.
+        // Cap the duration that Redis gets. A renewal without a new duration reuses the previous one, and the lock's
+        // maxLeaseDuration may have been lowered since then.
         Duration allowed = Collections.min(List.of(newLeaseDuration.orElse(leaseDuration), maxDuration));
         CompletableFuture<Renewal> renewal = BadRequestException.wrapValidation(() -> lease.renew(allowed));
         leaseDuration = newLeaseDuration.orElse(leaseDuration);
@@ -377,8 +380,10 @@ public final class KeyLease implements Grant {
     private synchronized void scheduleHandOverIfCallerSendsNoRequest() {
         if (!isAcknowledgedByCaller && endReason == null) {
             environment.after(leaseDuration.toNanos(), () -> {
+                // The caller has retried its acquire request since the restart. It may not read that response either,
+                // so check again after another lease duration.
                 if (possiblyDeliveredResponseCount.get()
-                        > 1) { // The request was retried, but that response may go unread too.
+                        > 1) {
                     scheduleHandOverIfCallerSendsNoRequest();
                 } else if (!isAcknowledgedByCaller()) {
                     whenReleasedUnacknowledged.complete(null);
@@ -532,7 +537,9 @@ public final class KeyLease implements Grant {
             }
         }
         if (over) {
-            handOver(EndReason.EXPIRED); // An earlier response may have granted validity beyond the deadline.
+            // The application has missed its renewal deadline. Do not release the key at once, because an earlier
+            // response may have guaranteed it beyond that deadline. A hand-over waits for that guarantee.
+            handOver(EndReason.EXPIRED);
         }
     }
 
@@ -564,7 +571,10 @@ public final class KeyLease implements Grant {
 
     /** Why a key's lease has ended. The constant names appear in saved state, responses and metrics. */
     public enum EndReason {
-        /** The application released the key, or closed the stream that held it. */
+        /**
+         * The application released the key, or closed the stream that held it. Also used when the sidecar releases a
+         * key because the application never learned that it was acquired.
+         */
         RELEASED,
         /** The application did not renew the key before its deadline. */
         EXPIRED,

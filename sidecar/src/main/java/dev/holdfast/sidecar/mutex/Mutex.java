@@ -222,7 +222,8 @@ public final class Mutex {
 
     private void completeAcquisition(KeyLease held, CompletableFuture<Outcome> result) {
         if (keyLeaseRegistry.isStopping()) {
-            held.end(KeyLease.EndReason.STOPPED); // It was registered too late to be released with the other keys.
+            // Release this key here. It may have been registered only after the shutdown went through the held keys.
+            held.end(KeyLease.EndReason.STOPPED);
             result.complete(new Outcome.Stopping());
         } else if (!result.complete(new Outcome.Acquired(held))) {
             held.releaseUnacknowledged();
@@ -285,7 +286,8 @@ public final class Mutex {
 
     private Lock engineLockFor(Key key, Duration leaseDuration) {
         Lock settings = lock;
-        String name = settings.name() + '/' + key.encoded(); // The engine checks the name's length.
+        // The constructor of Lock rejects a name that is too long, which the client then gets as status 400.
+        String name = settings.name() + '/' + key.encoded();
         return BadRequestException.wrapValidation(() ->
                 new Lock(name, leaseDuration, settings.lockDelay(), settings.maxHold(), settings.holders(), false));
     }

@@ -242,7 +242,8 @@ public final class PodTerminationWatch {
 
     /**
      * How long after SIGTERM the application may still send requests to the sidecar. Zero if the pod is terminating
-     * normally, without a forced deletion or an overrunning {@code preStop} hook.
+     * normally, without a forced deletion or an overrunning {@code preStop} hook, or is about to be evicted. Negative
+     * if the pod is not terminating.
      */
     public Duration servingTimeAfterSigterm() {
         return maxRuntimeAfterSigterm(true).minus(MAX_KILL_DELAY_AFTER_GRACE_PERIOD_OR_SIGTERM);

@@ -27,8 +27,9 @@ final class ShardAssignmentPolicy implements AssignmentPolicy {
 
     /**
      * Stops extending a shard's validity if its worker has not started on it, and is stuck in the work of an earlier
-     * term. The shard then expires and moves to another pod. This applies only if another pod accepts shards. A stuck
-     * pod can get a shard in the first place while no other pod accepts any.
+     * term. The shard then expires and moves to another pod. This applies only if another pod accepts shards. A pod
+     * with a stuck worker normally declines new shards, but it may have accepted this one at a time when no other pod
+     * accepted any.
      */
     @Override
     public boolean mayExtendValidity(

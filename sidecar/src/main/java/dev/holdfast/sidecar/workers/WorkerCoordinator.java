@@ -243,8 +243,9 @@ public class WorkerCoordinator {
     }
 
     /**
-     * The default poll interval in nanoseconds, which is slightly longer than the lease's renewal interval. It scales
-     * with the lease, so that a frozen standby is noticed in time even if the lease is short.
+     * The default poll interval in nanoseconds, which is slightly longer than the lease's renewal interval, but at most
+     * {@link #MAX_POLL_INTERVAL_NANOS}. It scales with the lease, so that a frozen standby is noticed in time even if
+     * the lease is short.
      */
     private long defaultPollIntervalNanos() {
         return Math.min(MAX_POLL_INTERVAL_NANOS, host.leaseDuration().toNanos() / 100 * 34);

@@ -35,9 +35,16 @@ public record WorkerReport(
         NO_WORKER_HISTORY,
         /** A worker has a term, or could take one. */
         WORKER_AVAILABLE,
-        /** All workers have exited or are unresponsive, and this pod is looking for a standby to take over its term. */
+        /**
+         * All workers have exited or are unresponsive, and this pod is looking for a standby pod to take over its
+         * Leader lock.
+         */
         WORKERS_GONE_SEEKING_STANDBY,
-        /** All workers have exited or are unresponsive. If this pod holds the lock, no other pod can take over. */
+        /**
+         * All workers have exited or are unresponsive. This pod is not looking for a standby pod: it does not hold the
+         * lock, or its last check found none. It also never looks for one for a Shards lock, or with the start policy
+         * {@code WhenHeld}.
+         */
         WORKERS_GONE
     }
 
