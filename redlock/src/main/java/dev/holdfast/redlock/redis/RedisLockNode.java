@@ -115,6 +115,7 @@ final class RedisLockNode implements LockNode {
     private boolean hasAttemptedConnect;
     private final Timeouts timeouts;
     private boolean isTimeoutCheckScheduled;
+    private boolean hadUnhandledResponseAtLastCheck;
 
     RedisLockNode(NodeSet set, int nodeIndex, Environment environment) {
         this(set, Optional.empty(), nodeIndex, environment);
@@ -607,7 +608,12 @@ final class RedisLockNode implements LockNode {
         if (stalled > 0) {
             forEachPending(pendingRequest -> pendingRequest.ageStopwatch.exclude(stalled, now));
         }
-        if (connection == null || !timeouts.mayDeferTimeoutsForUnreadReply(now) || !hasUnhandledResponse(connection)) {
+        boolean mayDefer = timeouts.mayDeferTimeoutsForUnreadReply(now);
+        boolean hasUnhandled = mayDefer && connection != null && hasUnhandledResponse(connection);
+        // A response is invisible for a moment while a blocking read returns it, so the previous check counts too.
+        boolean defers = hasUnhandled || (mayDefer && hadUnhandledResponseAtLastCheck);
+        hadUnhandledResponseAtLastCheck = hasUnhandled;
+        if (!defers) {
             failTimedOutRequests(now);
         }
         if (!callsInFlight.isEmpty() || !nextQueueToSend().isEmpty()) {
@@ -617,7 +623,7 @@ final class RedisLockNode implements LockNode {
 
     /**
      * Whether a response has arrived but has not been handled yet. It checks the connection first, and the task queue
-     * second. A response moves in that order, so it cannot slip between the two checks.
+     * second, because a response moves in that order.
      */
     private boolean hasUnhandledResponse(NodeConnection open) {
         return open.hasUnreadBytes() || unhandledReplyCount.get() > 0;
