@@ -56,7 +56,11 @@ public final class InMemoryLocks {
 
     /** Creates a client that behaves as if it ran in its own pod. */
     public Holdfast pod() {
-        return new Holdfast(new InMemorySidecar());
+        return new Holdfast(newSidecar());
+    }
+
+    Sidecar newSidecar() {
+        return new InMemorySidecar();
     }
 
     /**
@@ -181,10 +185,12 @@ public final class InMemoryLocks {
 
         @Override
         public CompletableFuture<Response> renew(String lock, Held held) {
-            // Of a multi-key lease, only the first key is renewed. Its response also shows a hand-over of the others,
+            // Each key of a multi-key lease expires separately. The response is that of a lost key, or else of any key,
             // because all keys of a lock hand over together.
-            Held first = splitByKey(held).get(0);
-            Response response = lockFor(lock, first.leaseId()).renew(first);
+            Response response = splitByKey(held).stream()
+                    .map(part -> lockFor(lock, part.leaseId()).renew(part))
+                    .reduce((earlier, next) -> earlier instanceof Held ? next : earlier)
+                    .orElseThrow();
             return CompletableFuture.completedFuture(
                     response instanceof Held renewed
                             ? new Held(

@@ -1,5 +1,15 @@
 package dev.holdfast.client;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.holdfast.client.Sidecar.Response.Held;
+import dev.holdfast.client.Sidecar.Response.NotHeld;
+import dev.holdfast.client.Sidecar.WaitOptions;
+import java.time.Duration;
+import java.util.List;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
 /** Checks that the locks for users' tests behave like real ones. */
 class InMemoryLocksTest extends HoldfastContract {
 
@@ -25,5 +35,20 @@ class InMemoryLocksTest extends HoldfastContract {
     @Override
     void handOver(String lock) {
         locks.handOver(lock);
+    }
+
+    /** A key that renewals leave out would expire during long work, and another pod could then take it. */
+    @ParameterizedTest
+    @ValueSource(strings = {"from", "to"})
+    void renewalOfSeveralKeysReachesEachKey(String key) throws Exception {
+        Sidecar sidecar = locks.newSidecar();
+        Held all = (Held) sidecar.acquireAll("orders", List.of("from", "to"), WaitOptions.atMost(Duration.ZERO))
+                .get();
+        assertThat(sidecar.renew("orders", all).get()).isInstanceOf(Held.class);
+
+        Held part = new Held(key, all.fencingTokens().get(key), 0, Duration.ZERO, Duration.ZERO, false);
+        sidecar.release("orders", part, Duration.ZERO).get();
+
+        assertThat(sidecar.renew("orders", all).get()).isInstanceOf(NotHeld.class);
     }
 }
