@@ -41,8 +41,8 @@ public final class Holdfast implements AutoCloseable {
      */
     static final Duration DEFAULT_RETRY_TIMEOUT = Duration.ofSeconds(10);
 
-    private static final Duration MIN_KEEP_FOR = Duration.ofSeconds(1);
-    private static final Duration MAX_KEEP_FOR = Duration.ofHours(24);
+    private static final Duration MIN_TIME_LOCKED_AFTER_RELEASE = Duration.ofSeconds(1);
+    private static final Duration MAX_TIME_LOCKED_AFTER_RELEASE = Duration.ofHours(24);
     static final Duration RETRY_DELAY = Duration.ofMillis(200);
 
     final TimeSource clock;
@@ -266,7 +266,7 @@ public final class Holdfast implements AutoCloseable {
         validateKeepFor(keepFor);
         rejectReentrantCall(lock, KeyNames.hashIfTooLong(key));
         while (true) {
-            QueuedCall.Result result = newKeyCall(lock, key).attemptOnceUnlessHolderRenews();
+            QueuedCall.Result result = newKeyCall(lock, key).acquireInOneAttemptUnlessHolderRenews();
             Optional<Lease> acquired = result.lease();
             if (acquired.isPresent()) {
                 try (Lease lease = acquired.get()) {
@@ -288,7 +288,7 @@ public final class Holdfast implements AutoCloseable {
                 return true;
             }
             KeyQueues.TimestampedRefusal refusal = result.refusal();
-            if (refusal != null && refusal.response().isKeptAfterRelease()) {
+            if (refusal != null && refusal.response().isBlockedByKeepFor()) {
                 return false;
             }
             Thread.sleep(RETRY_DELAY.toMillis()); // Another process is doing the work, so try again.
@@ -296,7 +296,7 @@ public final class Holdfast implements AutoCloseable {
     }
 
     static void validateKeepFor(Duration keepFor) {
-        if (keepFor.compareTo(MIN_KEEP_FOR) < 0 || keepFor.compareTo(MAX_KEEP_FOR) > 0) {
+        if (keepFor.compareTo(MIN_TIME_LOCKED_AFTER_RELEASE) < 0 || keepFor.compareTo(MAX_TIME_LOCKED_AFTER_RELEASE) > 0) {
             throw new IllegalArgumentException("keepFor is " + keepFor + "; use one second to 24 hours");
         }
     }

@@ -185,7 +185,7 @@ final class HttpSidecar implements Sidecar {
             case 200, 201 -> parseHeld(body);
             case 204 -> waitOptions.isCancellation() ? new NotHeld("cancelled", false) : null;
             case 400 ->
-                waitOptions.waitFor().equals(WaitOptions.WAIT_ONLY_IF_HOLDER_IS_OVERDUE)
+                waitOptions.waitFor().equals(WaitOptions.WAIT_ONLY_IF_RENEWAL_IS_OVERDUE)
                         ? new Response.UnsupportedWaitFor()
                         : null;
             case 409 -> body.has("holder") ? parseNotHeld(body) : new Response.DuplicateRequest();

@@ -32,7 +32,7 @@ final class InMemoryLock {
     private long lastFencingToken = ChronoUnit.MICROS.between(Instant.EPOCH, Instant.now());
 
     // These three deadlines are readings of System.nanoTime.
-    private long keptAfterReleaseUntilNanos = System.nanoTime();
+    private long blockedByKeepForUntilNanos = System.nanoTime();
     private long expiresAtNanos;
     private long handOverDeadlineNanos;
 
@@ -49,11 +49,11 @@ final class InMemoryLock {
         CompletableFuture<Response> answer = new CompletableFuture<>();
         waiters.add(new Waiter(leaseId, waitOptions, System.nanoTime(), answer));
         grantToNextWaiter();
-        NotHeld refusal = new NotHeld("another pod holds it", isKeptAfterRelease());
+        NotHeld refusal = new NotHeld("another pod holds it", isBlockedByKeepFor());
         // Imitate a real sidecar. A request that waits for the holder's next renewal is refused only after a third of
         // the lease, the renewal interval, unless the key is blocked by keepFor. Others wait for their maxWait.
         Duration maxWait =
-                waitOptions.waitFor().equals(WaitOptions.WAIT_UNTIL_HOLDER_RENEWS_OR_VANISHES) && !isKeptAfterRelease()
+                waitOptions.waitFor().equals(WaitOptions.WAIT_UNTIL_HOLDER_RENEWS_OR_VANISHES) && !isBlockedByKeepFor()
                         ? LEASE_DURATION.dividedBy(3)
                         : waitOptions.maxWait();
         if (maxWait.isZero()) {
@@ -64,7 +64,7 @@ final class InMemoryLock {
 
     /** Grants the lock, if it is free, to the first caller that is still waiting. */
     private synchronized void grantToNextWaiter() {
-        while (currentGrant == null && !isKeptAfterRelease() && !waiters.isEmpty()) {
+        while (currentGrant == null && !isBlockedByKeepFor() && !waiters.isEmpty()) {
             Waiter next = waiters.remove();
             Duration waited = Duration.ofNanos(System.nanoTime() - next.waitingSinceNanos());
             Held offer = new Held(next.leaseId(), lastFencingToken + 1, 0, waited, LEASE_DURATION, false);
@@ -93,8 +93,8 @@ final class InMemoryLock {
         CompletableFuture.delayedExecutor(nanos, TimeUnit.NANOSECONDS).execute(task);
     }
 
-    private boolean isKeptAfterRelease() {
-        return keptAfterReleaseUntilNanos - System.nanoTime() > 0;
+    private boolean isBlockedByKeepFor() {
+        return blockedByKeepForUntilNanos - System.nanoTime() > 0;
     }
 
     private @Nullable Held currentGrantMatching(Held grant) {
@@ -126,7 +126,7 @@ final class InMemoryLock {
         }
         currentGrant = null;
         if (!keepFor.isZero()) {
-            keptAfterReleaseUntilNanos = System.nanoTime() + keepFor.toNanos();
+            blockedByKeepForUntilNanos = System.nanoTime() + keepFor.toNanos();
             schedule(keepFor.toNanos(), this::grantToNextWaiter);
             waiters.stream()
                     .filter(waiter -> waiter.options().hasWaitForCondition())

@@ -36,7 +36,7 @@ public final class InMemoryLocks {
      * For each lock, whether it was first used for a leader rather than for keys. The client logs a warning if a lock
      * is used in both ways.
      */
-    private final Map<String, Boolean> wasFirstUsedForLeaderByLock = new ConcurrentHashMap<>();
+    private final Map<String, Boolean> wasFirstUseAnElectionByLockName = new ConcurrentHashMap<>();
 
     private final Map<LockAndKey, InMemoryLock> locksByKey = new ConcurrentHashMap<>();
 
@@ -91,7 +91,7 @@ public final class InMemoryLocks {
             throw new HoldfastException(
                     lock + " has mode Shards, and no leader or keys; call shards(\"" + lock + "\")", null);
         }
-        Boolean first = wasFirstUsedForLeaderByLock.putIfAbsent(lock, key.isEmpty());
+        Boolean first = wasFirstUseAnElectionByLockName.putIfAbsent(lock, key.isEmpty());
         if (first != null && first != key.isEmpty() && !locksByKey.containsKey(new LockAndKey(lock, key))) {
             LOG.log(
                     Level.WARNING,

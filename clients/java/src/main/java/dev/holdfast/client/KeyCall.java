@@ -129,7 +129,7 @@ final class KeyCall {
      * if the holder releases it or has crashed. If the granted lease has already expired when the response arrives, the
      * result is empty, and the request is not repeated.
      */
-    Result attemptOnceUnlessHolderRenews() throws InterruptedException {
+    Result acquireInOneAttemptUnlessHolderRenews() throws InterruptedException {
         return newQueuedCall()
                 .sendThroughQueues(
                         QueueKind.WATCH_HOLDER,
@@ -141,7 +141,7 @@ final class KeyCall {
     /** Acquires one key only if it is free or its holder has crashed. It does not wait for a live holder. */
     Optional<Lease> tryAcquire() throws InterruptedException {
         RequestSender requestSender = () -> {
-            TimestampedResponse reply = sendNewRequest(WaitOptions.waitingOnlyIfHolderIsOverdue());
+            TimestampedResponse reply = sendNewRequest(WaitOptions.waitingOnlyIfRenewalIsOverdue());
             return reply.response() instanceof Response.UnsupportedWaitFor ? emulateTryAcquireOnOlderSidecar() : reply;
         };
         return newQueuedCall()
@@ -178,7 +178,7 @@ final class KeyCall {
             Thread.sleep(ThreadLocalRandom.current().nextLong(Holdfast.RETRY_DELAY.toMillis()));
             first = sendNewRequest(WaitOptions.atMost(Duration.ZERO));
         }
-        if (!(first.response() instanceof NotHeld refused) || refused.isKeptAfterRelease() || refused.isVoteSplit()) {
+        if (!(first.response() instanceof NotHeld refused) || refused.isBlockedByKeepFor() || refused.isVoteSplit()) {
             return first;
         }
         TimestampedResponse second = sendNewRequest(WaitOptions.waitingUntilHolderRenews());

@@ -102,12 +102,12 @@ final class KeyQueues {
         return queuesById.compute(id, (same, present) -> {
             KeyQueue queue = present == null ? new KeyQueue(id) : present;
             queue.joinedCallCount++;
-            if (id.kind.initialPermits + queue.borrowedSharedPermits
+            if (id.kind.initialPermits + queue.permitsBorrowedFromSharedPool
                             < Math.min(queue.joinedCallCount, id.kind.maxPermits)
                     && (id.kind == QueueKind.MULTI_KEY
                             || sharedPermitPool.availablePermits() > SHARED_PERMITS_RESERVED_FOR_MULTI_KEY_CALLS)
                     && sharedPermitPool.tryAcquire()) {
-                queue.borrowedSharedPermits++;
+                queue.permitsBorrowedFromSharedPool++;
                 queue.permits.release();
             }
             return queue;
@@ -125,7 +125,7 @@ final class KeyQueues {
 
         // These two counters are modified only inside ConcurrentHashMap.compute, which serializes the updates.
         private int joinedCallCount;
-        private int borrowedSharedPermits;
+        private int permitsBorrowedFromSharedPool;
 
         private KeyQueue(QueueId id) {
             this.id = id;
@@ -144,7 +144,7 @@ final class KeyQueues {
         @Override
         public void close() {
             if (queuesById.compute(id, (same, present) -> --joinedCallCount == 0 ? null : this) == null) {
-                sharedPermitPool.release(borrowedSharedPermits);
+                sharedPermitPool.release(permitsBorrowedFromSharedPool);
             }
         }
     }

@@ -69,7 +69,7 @@ public final class Lease implements AutoCloseable {
      * Queries the sidecar to learn whether the lock's maximum hold time has ended this lease. Null for a leadership, a
      * shard, and a single key of a multi-key lease.
      */
-    private volatile @Nullable MaxHoldCheck maxHoldCheck;
+    private volatile @Nullable MaxHoldCheck maxHoldExpiryCheck;
 
     /** The lock's {@code maxHold}, as the sidecar has last reported it; zero if there is none. */
     private volatile Duration maxHold;
@@ -190,7 +190,7 @@ public final class Lease implements AutoCloseable {
     /** Starts to renew the lease of a key. */
     void startRenewing(Sidecar sidecar, String lock) {
         Supplier<CompletableFuture<Response>> request = () -> sidecar.renew(lock, initialGrant);
-        maxHoldCheck = new MaxHoldCheck(sidecar, initialGrant);
+        maxHoldExpiryCheck = new MaxHoldCheck(sidecar, initialGrant);
         unsubscribeFromLeaseEvents = sidecar.subscribeToLease(lock, initialGrant, () -> renew(request));
         nextRenewal = schedule(renewalOrPollInterval(), () -> renewAndReschedule(request));
     }
@@ -316,7 +316,7 @@ public final class Lease implements AutoCloseable {
      * @hidden Only for Holdfast's provider for ShedLock.
      */
     public boolean wasEndedByMaxHold() throws InterruptedException {
-        MaxHoldCheck check = maxHoldCheck;
+        MaxHoldCheck check = maxHoldExpiryCheck;
         // If the sidecar reports that the lease is still valid, extend the local deadline. Otherwise close() would
         // consider the lease expired, and would not release it.
         return check != null && check.wasLeaseEndedByMaxHold(longestGrantedValidity, this::extendDeadline);

@@ -19,7 +19,7 @@ final class PodKeyLimiter {
      * How much of the pod's key limit is set aside for priority calls: those that must not wait, such as
      * {@code tryAcquire}, and those whose caller already holds another key.
      */
-    private static final int KEYS_RESERVED_FOR_PRIORITY_CALLS = 100;
+    private static final int KEY_CAPACITY_RESERVED_FOR_PRIORITY_CALLS = 100;
 
     /**
      * With this many cancellations of acquire requests in flight, the calls in the regular queue wait, and only those
@@ -31,7 +31,7 @@ final class PodKeyLimiter {
      * How long a call without priority waits before it may use the part of the pod's key limit that is set aside for
      * priority calls.
      */
-    private static final Duration DELAY_BEFORE_REGULAR_CALL_USES_RESERVED_KEYS = Duration.ofMillis(100);
+    private static final Duration DELAY_BEFORE_REGULAR_CALL_USES_PRIORITY_CAPACITY = Duration.ofMillis(100);
 
     private final Set<KeyReservation> priorityWaiters = new LinkedHashSet<>();
     private final Set<KeyReservation> regularWaiters = new LinkedHashSet<>();
@@ -43,9 +43,9 @@ final class PodKeyLimiter {
 
     /**
      * How many keys are held or requested from the sidecar, plus the keys of the calls that still wait in
-     * {@link #reserveKeys}.
+     * {@link #reserveCapacityForKeys}.
      */
-    private int heldRequestedOrWaitingKeyCount;
+    private int keyCountIncludingWaitingCalls;
 
     private final TimeSource clock;
 
@@ -60,18 +60,18 @@ final class PodKeyLimiter {
      *     such calls
      * @throws HoldfastException if the keys do not fit within the timeout
      */
-    KeyReservation reserveKeys(int keyCount, boolean hasPriority, long timeoutNanos) throws InterruptedException {
+    KeyReservation reserveCapacityForKeys(int keyCount, boolean hasPriority, long timeoutNanos) throws InterruptedException {
         KeyReservation reservation = new KeyReservation(keyCount);
         boolean isAdmitted = false;
         try {
             // A part of the pod's key limit is set aside for priority calls. A regular call may use that part too, but
             // only after a short delay, and only if the keys of all calls, including waiting ones, still fit into the
             // limit.
-            boolean needsReservedKeys = addWaitingKeysAndCheckIfReserveNeeded(keyCount) && !hasPriority;
-            if (needsReservedKeys) {
-                clock.sleep(DELAY_BEFORE_REGULAR_CALL_USES_RESERVED_KEYS);
+            boolean needsPriorityCapacity = countAsWaitingAndCheckIfPriorityCapacityIsNeeded(keyCount) && !hasPriority;
+            if (needsPriorityCapacity) {
+                clock.sleep(DELAY_BEFORE_REGULAR_CALL_USES_PRIORITY_CAPACITY);
             }
-            enqueue(reservation, hasPriority, needsReservedKeys);
+            enqueue(reservation, hasPriority, needsPriorityCapacity);
             isAdmitted = clock.await(reservation.admissionLatch, timeoutNanos);
         } finally {
             if (!isAdmitted) {
@@ -92,7 +92,7 @@ final class PodKeyLimiter {
     synchronized KeyReservation trackCancellation(int keyCount) {
         KeyReservation reservation = new KeyReservation(keyCount);
         pendingCancellations.add(reservation);
-        heldRequestedOrWaitingKeyCount += keyCount;
+        keyCountIncludingWaitingCalls += keyCount;
         admit(reservation);
         return reservation;
     }
@@ -117,15 +117,15 @@ final class PodKeyLimiter {
      * Adds a new call's keys to the count of waiting keys. Returns true if the call needs the part of the pod's key
      * limit that is set aside for priority calls, and the keys of all calls together are within the whole limit.
      */
-    private synchronized boolean addWaitingKeysAndCheckIfReserveNeeded(int keyCount) {
-        heldRequestedOrWaitingKeyCount += keyCount;
+    private synchronized boolean countAsWaitingAndCheckIfPriorityCapacityIsNeeded(int keyCount) {
+        keyCountIncludingWaitingCalls += keyCount;
         return heldOrRequestedKeyCount + keyCount
-                        > MAX_HELD_OR_REQUESTED_KEYS_PER_POD - KEYS_RESERVED_FOR_PRIORITY_CALLS
-                && heldRequestedOrWaitingKeyCount <= MAX_HELD_OR_REQUESTED_KEYS_PER_POD;
+                        > MAX_HELD_OR_REQUESTED_KEYS_PER_POD - KEY_CAPACITY_RESERVED_FOR_PRIORITY_CALLS
+                && keyCountIncludingWaitingCalls <= MAX_HELD_OR_REQUESTED_KEYS_PER_POD;
     }
 
-    private synchronized void enqueue(KeyReservation reservation, boolean hasPriority, boolean needsReservedKeys) {
-        (hasPriority || (needsReservedKeys && heldRequestedOrWaitingKeyCount <= MAX_HELD_OR_REQUESTED_KEYS_PER_POD)
+    private synchronized void enqueue(KeyReservation reservation, boolean hasPriority, boolean needsPriorityCapacity) {
+        (hasPriority || (needsPriorityCapacity && keyCountIncludingWaitingCalls <= MAX_HELD_OR_REQUESTED_KEYS_PER_POD)
                         ? priorityWaiters
                         : regularWaiters)
                 .add(reservation);
@@ -135,7 +135,7 @@ final class PodKeyLimiter {
     private void admitWaiters() {
         admitWaiters(priorityWaiters, MAX_HELD_OR_REQUESTED_KEYS_PER_POD);
         if (priorityWaiters.isEmpty() && pendingCancellations.size() < MAX_PENDING_CANCELLATIONS) {
-            admitWaiters(regularWaiters, MAX_HELD_OR_REQUESTED_KEYS_PER_POD - KEYS_RESERVED_FOR_PRIORITY_CALLS);
+            admitWaiters(regularWaiters, MAX_HELD_OR_REQUESTED_KEYS_PER_POD - KEY_CAPACITY_RESERVED_FOR_PRIORITY_CALLS);
         }
     }
 
@@ -171,7 +171,7 @@ final class PodKeyLimiter {
             synchronized (PodKeyLimiter.this) {
                 if (!isFreed) {
                     isFreed = true;
-                    heldRequestedOrWaitingKeyCount -= keyCount;
+                    keyCountIncludingWaitingCalls -= keyCount;
                     heldOrRequestedKeyCount -= admissionLatch.getCount() == 0 ? keyCount : 0;
                     pendingCancellations.remove(this);
                     priorityWaiters.remove(this);

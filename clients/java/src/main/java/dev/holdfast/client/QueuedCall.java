@@ -66,7 +66,7 @@ final class QueuedCall {
      * A call that has timed out in a queue may reuse another call's "key is held" response, instead of sending a
      * request. That response's request must have been sent at most this long before the timeout.
      */
-    private static final long MAX_REUSABLE_REFUSAL_AGE_NANOS =
+    private static final long MAX_AGE_TO_REUSE_REFUSAL_NANOS =
             Duration.ofMillis(100).toNanos();
 
     /**
@@ -74,7 +74,7 @@ final class QueuedCall {
      * acquire requests that do not wait for the key. They get this much time even if the call's timeout has already
      * passed.
      */
-    private static final Duration MIN_PERMIT_WAIT_FOR_PROBE_OR_FINAL_ATTEMPT = Duration.ofSeconds(1);
+    private static final Duration MIN_TIMEOUT_TO_GET_QUEUE_PERMIT = Duration.ofSeconds(1);
 
     /**
      * The outcome of a call.
@@ -123,7 +123,7 @@ final class QueuedCall {
      * priority at the pod's key limit.
      */
     Result sendWithoutQueueing(AcquireAttempt attempt) throws InterruptedException {
-        return reserveKeysAndSend(attempt, true);
+        return reserveKeyCapacityAndSend(attempt, true);
     }
 
     /**
@@ -139,7 +139,7 @@ final class QueuedCall {
         // Join the final-attempt queue now, although this call needs it only if its wait ends. A queue is discarded
         // when its last call leaves, so this keeps the refusal that it caches while any call for these keys is running.
         try (KeyQueue finalQueue = joinQueue(QueueKind.FINAL_ATTEMPT, String.join("\n", keys))) {
-            AcquireAttempt waiting = () -> sendProbingFirstIfManyCallsInFlight(attempt, nonWaitingAttempt, false);
+            AcquireAttempt waiting = () -> probeIfManyCallsInFlightThenSend(attempt, nonWaitingAttempt, false);
             Result result = kind == QueueKind.WATCH_HOLDER
                     ? sendUnlessEarlierCallWasRefused(waiting)
                     : acquirePermitsAndSend(kind, keys, wait, waiting);
@@ -147,7 +147,7 @@ final class QueuedCall {
                     ? result
                     : makeFinalAttemptAfterQueueTimeout(
                             finalQueue,
-                            () -> sendProbingFirstIfManyCallsInFlight(nonWaitingAttempt, nonWaitingAttempt, true));
+                            () -> probeIfManyCallsInFlightThenSend(nonWaitingAttempt, nonWaitingAttempt, true));
         }
     }
 
@@ -158,21 +158,21 @@ final class QueuedCall {
      *
      * @param isFinalAttempt whether this is a final attempt, for which the refusal of the probe is the result
      */
-    private Result sendProbingFirstIfManyCallsInFlight(
+    private Result probeIfManyCallsInFlightThenSend(
             AcquireAttempt attempt, AcquireAttempt nonWaitingAttempt, boolean isFinalAttempt)
             throws InterruptedException {
         try {
             if (keyQueues.callsInFlight.incrementAndGet() <= QueueKind.PROBE.initialPermits || callerHoldsOtherKey) {
                 return attempt.send();
             }
-            Result probeResult = sendNonWaitingAcquireProbe(nonWaitingAttempt);
+            Result probeResult = sendNonWaitingAcquireAsProbe(nonWaitingAttempt);
             return probeResult.lease.isPresent() || isFinalAttempt ? probeResult : attempt.send();
         } finally {
             keyQueues.callsInFlight.decrementAndGet();
         }
     }
 
-    private Result sendNonWaitingAcquireProbe(AcquireAttempt nonWaitingAttempt) throws InterruptedException {
+    private Result sendNonWaitingAcquireAsProbe(AcquireAttempt nonWaitingAttempt) throws InterruptedException {
         try (KeyQueue queue = joinQueue(QueueKind.PROBE, "")) {
             acquirePermitOrThrow(queue);
             try {
@@ -185,7 +185,7 @@ final class QueuedCall {
 
     private void acquirePermitOrThrow(KeyQueue queue) throws InterruptedException {
         if (!queue.acquirePermit(
-                Math.max(remainingNanos(retryTimeout), MIN_PERMIT_WAIT_FOR_PROBE_OR_FINAL_ATTEMPT.toNanos()))) {
+                Math.max(remainingNanos(retryTimeout), MIN_TIMEOUT_TO_GET_QUEUE_PERMIT.toNanos()))) {
             throw PodKeyLimiter.overloadError();
         }
     }
@@ -202,7 +202,7 @@ final class QueuedCall {
             QueueKind kind, List<String> remainingKeys, Duration wait, AcquireAttempt attempt)
             throws InterruptedException {
         if (remainingKeys.isEmpty()) {
-            return reserveKeysAndSend(attempt, callerHoldsOtherKey);
+            return reserveKeyCapacityAndSend(attempt, callerHoldsOtherKey);
         }
         try (KeyQueue queue = joinQueue(kind, remainingKeys.get(0))) {
             if (!queue.acquirePermit(remainingNanos(wait))) {
@@ -256,7 +256,7 @@ final class QueuedCall {
             TimestampedRefusal refusal = finalQueue.lastRefusal;
             if (refusal != null
                     && refusal.sentAtNanos() - startedAtNanos >= 0
-                    && waitEndedAtNanos - refusal.sentAtNanos() <= MAX_REUSABLE_REFUSAL_AGE_NANOS) {
+                    && waitEndedAtNanos - refusal.sentAtNanos() <= MAX_AGE_TO_REUSE_REFUSAL_NANOS) {
                 return new Result(Optional.empty(), refusal);
             }
             return sendAndRecordOutcome(attempt, finalQueue);
@@ -268,7 +268,7 @@ final class QueuedCall {
     /** Sends the call, and stores a refusal or a retryable failure in the queue, for later calls to share. */
     private Result sendAndRecordOutcome(AcquireAttempt attempt, KeyQueue queue) throws InterruptedException {
         try {
-            Result result = reserveKeysAndSend(attempt, callerHoldsOtherKey);
+            Result result = reserveKeyCapacityAndSend(attempt, callerHoldsOtherKey);
             if (result.refusal != null) {
                 queue.lastRefusal = result.refusal;
             }
@@ -284,8 +284,8 @@ final class QueuedCall {
     /**
      * Reserves the call's keys within the pod limit, and sends it. A granted lease keeps the reservation until it ends.
      */
-    private Result reserveKeysAndSend(AcquireAttempt attempt, boolean hasPriority) throws InterruptedException {
-        PodKeyLimiter.KeyReservation reservation = podKeyLimiter.reserveKeys(
+    private Result reserveKeyCapacityAndSend(AcquireAttempt attempt, boolean hasPriority) throws InterruptedException {
+        PodKeyLimiter.KeyReservation reservation = podKeyLimiter.reserveCapacityForKeys(
                 cappedKeyCount(keys),
                 hasPriority,
                 Math.max(remainingNanos(retryTimeout), Holdfast.RETRY_DELAY.toNanos()));

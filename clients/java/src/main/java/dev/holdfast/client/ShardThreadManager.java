@@ -128,7 +128,7 @@ final class ShardThreadManager {
     /**
      * Resigns the shards whose work does not run, so that their next owners need not wait for the validity to expire.
      */
-    void resignShardsWithoutRunningWork(ShardAssignment shardAssignment, long sentAtNanos) {
+    void resignShardsWhoseWorkIsNotRunning(ShardAssignment shardAssignment, long sentAtNanos) {
         shardAssignment.shards().forEach((number, assignedShard) -> {
             ShardThread previous = latestThreadsByShard.get(number);
             if (previous == null || previous.hasEnded()) {

@@ -145,14 +145,14 @@ public final class ShardedLock {
                     }
                     reported = shardAssignment.noShardsReason();
                     shardThreads.applyAssignment(
-                            shardAssignment, reply.sentAtNanos(), work, this::leaveIfShuttingDown, worker::wake);
+                            shardAssignment, reply.sentAtNanos(), work, this::leaveShardedLockIfShuttingDown, worker::wake);
                     worker.sleepUnlessWoken(shardThreads.nextPollDelay());
                 }
             } finally {
                 isShuttingDown = true;
                 shardThreads.requestStopOfAllWork();
                 sendLeaveRequestOnce()
-                        .ifPresent(reply -> shardThreads.resignShardsWithoutRunningWork(
+                        .ifPresent(reply -> shardThreads.resignShardsWhoseWorkIsNotRunning(
                                 (ShardAssignment) reply.response(), reply.sentAtNanos()));
                 pollUntilAllWorkEnded();
                 closeEventStream.run(); // The sidecar takes the disconnect as proof that all work has ended.
@@ -174,7 +174,7 @@ public final class ShardedLock {
                 Optional<TimestampedResponse> reply = sendBestEffort(() -> sidecar.pollShards(lock, false));
                 reply.ifPresent(it -> {
                     shardThreads.updateRunningShards((ShardAssignment) it.response(), it.sentAtNanos());
-                    shardThreads.resignShardsWithoutRunningWork((ShardAssignment) it.response(), it.sentAtNanos());
+                    shardThreads.resignShardsWhoseWorkIsNotRunning((ShardAssignment) it.response(), it.sentAtNanos());
                 });
                 delay = reply.isPresent() ? worker.pollInterval() : Holdfast.RETRY_DELAY;
             }
@@ -185,7 +185,7 @@ public final class ShardedLock {
          * Ends this pod's membership in the lock if this run is shutting down or the client is closed. It must be
          * called before a shard is resigned. Otherwise the free shard would be assigned to this pod again.
          */
-        private void leaveIfShuttingDown() {
+        private void leaveShardedLockIfShuttingDown() {
             if (isShuttingDown || holdfast.isClosed()) {
                 sendLeaveRequestOnce();
             }

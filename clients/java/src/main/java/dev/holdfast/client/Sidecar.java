@@ -125,7 +125,7 @@ interface Sidecar {
     record WaitOptions(Duration maxWait, String waitFor, String requestId, boolean isCancellation) {
 
         static final String WAIT_UNTIL_HOLDER_RENEWS_OR_VANISHES = "vanished";
-        static final String WAIT_ONLY_IF_HOLDER_IS_OVERDUE = "overdue";
+        static final String WAIT_ONLY_IF_RENEWAL_IS_OVERDUE = "overdue";
 
         /**
          * Returns options that wait until the holder renews the key, releases it or turns out to have crashed. Use the
@@ -140,8 +140,8 @@ interface Sidecar {
          * Returns the options of {@code tryAcquire}. The request waits only if the holder's renewal is overdue, which
          * suggests that the holder has crashed.
          */
-        static WaitOptions waitingOnlyIfHolderIsOverdue() {
-            return new WaitOptions(Duration.ZERO, WAIT_ONLY_IF_HOLDER_IS_OVERDUE, newRequestId(), false);
+        static WaitOptions waitingOnlyIfRenewalIsOverdue() {
+            return new WaitOptions(Duration.ZERO, WAIT_ONLY_IF_RENEWAL_IS_OVERDUE, newRequestId(), false);
         }
 
         static WaitOptions atMost(Duration maxWait) {
@@ -229,7 +229,7 @@ interface Sidecar {
         record DuplicateRequest() implements Response {}
 
         /**
-         * The response of a sidecar up to version 0.0.5 to {@link WaitOptions#waitingOnlyIfHolderIsOverdue}. It does
+         * The response of a sidecar up to version 0.0.5 to {@link WaitOptions#waitingOnlyIfRenewalIsOverdue}. It does
          * not know that option, and rejects the request as malformed.
          */
         record UnsupportedWaitFor() implements Response {}
@@ -237,16 +237,16 @@ interface Sidecar {
         /**
          * The pod does not hold the lock.
          *
-         * @param isKeptAfterRelease whether the last holder released the key with a {@code keepFor} that has not passed yet
+         * @param isBlockedByKeepFor whether the last holder released the key with a {@code keepFor} that has not passed yet
          * @param isVoteSplit whether competing callers have split the votes of the Redis nodes, so that perhaps none of
          *     them holds the key
          * @param retryAfter how long the current lease of the key's holder lasts if it is not renewed
          */
-        record NotHeld(String reason, boolean isKeptAfterRelease, boolean isVoteSplit, Duration retryAfter)
+        record NotHeld(String reason, boolean isBlockedByKeepFor, boolean isVoteSplit, Duration retryAfter)
                 implements Response {
 
-            NotHeld(String reason, boolean isKeptAfterRelease) {
-                this(reason, isKeptAfterRelease, false, Duration.ZERO);
+            NotHeld(String reason, boolean isBlockedByKeepFor) {
+                this(reason, isBlockedByKeepFor, false, Duration.ZERO);
             }
         }
 

@@ -136,7 +136,7 @@ final class QueueScenario implements Sidecar {
                 waitOptions.requestId(), id -> callsByThread.get(Thread.currentThread())));
         String kind = switch (waitOptions.waitFor()) {
             case WaitOptions.WAIT_UNTIL_HOLDER_RENEWS_OR_VANISHES -> "watch";
-            case WaitOptions.WAIT_ONLY_IF_HOLDER_IS_OVERDUE -> "try";
+            case WaitOptions.WAIT_ONLY_IF_RENEWAL_IS_OVERDUE -> "try";
             default ->
                 waitOptions.isCancellation()
                         ? "cancel"
