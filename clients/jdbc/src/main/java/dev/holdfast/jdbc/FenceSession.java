@@ -172,7 +172,7 @@ abstract sealed class FenceSession permits PostgresSession, MySqlSession, H2Sess
      * Whether the text consists only of setup statements, such as {@code SET TRANSACTION}, that neither read nor write
      * data. They may have to precede the transaction's first query, so no token check may run before them.
      */
-    boolean hasOnlySetupStatements(SqlText text) {
+    boolean hasOnlyTransactionSetupStatements(SqlText text) {
         return false;
     }
 
@@ -194,7 +194,7 @@ abstract sealed class FenceSession permits PostgresSession, MySqlSession, H2Sess
     }
 
     /** Whether the transaction is known to be read-only, and to have written nothing. */
-    boolean isReadOnlyWithoutWrites() throws SQLException {
+    boolean isReadOnlyAndHasNotWritten() throws SQLException {
         return false;
     }
 
@@ -222,7 +222,7 @@ abstract sealed class FenceSession permits PostgresSession, MySqlSession, H2Sess
     }
 
     /** Reads the stored token with a row-locking SQL clause, and throws unless it equals the fence's token. */
-    final void verifyTokenWithLockClause(String rowLockClause, Fence fence) throws SQLException {
+    final void verifyTokenUsingRowLockClause(String rowLockClause, Fence fence) throws SQLException {
         long stored = readStoredToken(fence, rowLockClause);
         if (stored != fence.token()) {
             throw tokenMismatchError(fence, stored);

@@ -64,7 +64,7 @@ final class FencedConnection {
         @SuppressWarnings("ReferenceEquality") // A proxy equals only itself.
         public final @Nullable Object invoke(Object proxy, Method method, Object @Nullable [] given) throws Throwable {
             Object[] arguments = given == null ? new Object[0] : given;
-            heldConnection.recordIfUsedByOtherThread();
+            heldConnection.recordIfUsedByNonOwnerThread();
             return switch (method.getName()) {
                 case "equals" -> proxy == arguments[0];
                 case "hashCode" -> System.identityHashCode(proxy);

@@ -186,7 +186,7 @@ public final class FencedDataSource implements DataSource {
      */
     private ThreadFences storeTokens(List<PendingFence> pending, ThreadFences outer) throws SQLException {
         SQLException heldConnectionError = null;
-        for (HeldConnection connection : heldConnections.forCurrentThreadIfSameDatabase()) {
+        for (HeldConnection connection : heldConnections.forCurrentThreadIfAllUseSameDatabase()) {
             try {
                 Optional<List<Fence>> stored =
                         connection.tryLendForStoringTokens(table, idle -> PendingFence.storeAll(pending, idle));

@@ -41,7 +41,7 @@ final class H2Session extends FenceSession {
      */
     @Override
     void verifyAndLockToken(Fence fence) throws SQLException {
-        verifyTokenWithLockClause("FOR UPDATE", fence);
+        verifyTokenUsingRowLockClause("FOR UPDATE", fence);
     }
 
     @Override

@@ -18,7 +18,7 @@ import java.util.regex.Pattern;
 final class HeldConnection {
 
     /** Matches the start of a statement that leaves the session state unchanged, unlike BEGIN, USE or LOCK TABLES. */
-    private static final Pattern SESSION_NEUTRAL_STATEMENT = Pattern.compile(
+    private static final Pattern STATEMENT_THAT_LEAVES_SESSION_UNCHANGED = Pattern.compile(
             "(?is)(?:[\\s(]++|--[^\r\n]*+|(?>/\\*(?!M?!).*?\\*/))*+(SELECT|INSERT|UPDATE|DELETE|MERGE|WITH|VALUES|TABLE|SET LOCAL)\\b");
 
     /** An action that stores tokens through a borrowed connection, and returns their fences. */
@@ -33,13 +33,13 @@ final class HeldConnection {
     /**
      * Held while the connection is borrowed to store tokens, so that another thread that starts to use it has to wait.
      */
-    private final Lock lentForStoringTokensLock = new ReentrantLock();
+    private final Lock lockHeldWhileStoringTokens = new ReentrantLock();
 
     /**
      * Whether a thread other than the owner has used the connection. It could do so again at any time, so the
      * connection is never again borrowed to store tokens.
      */
-    private volatile boolean isUsedByOtherThread;
+    private volatile boolean wasUsedByNonOwnerThread;
 
     /**
      * Whether the session state may differ from a new connection's, for example by a transaction that JDBC does not
@@ -58,13 +58,13 @@ final class HeldConnection {
      * Records whether a thread other than the owner uses the connection, which then can no longer be borrowed to store
      * tokens. Called before each JDBC call of the application.
      */
-    void recordIfUsedByOtherThread() {
-        if (!isUsedByOtherThread && !Thread.currentThread().equals(ownerThread)) {
-            lentForStoringTokensLock.lock();
+    void recordIfUsedByNonOwnerThread() {
+        if (!wasUsedByNonOwnerThread && !Thread.currentThread().equals(ownerThread)) {
+            lockHeldWhileStoringTokens.lock();
             try {
-                isUsedByOtherThread = true;
+                wasUsedByNonOwnerThread = true;
             } finally {
-                lentForStoringTokensLock.unlock();
+                lockHeldWhileStoringTokens.unlock();
             }
         }
     }
@@ -72,7 +72,7 @@ final class HeldConnection {
     void recordIfSqlAltersSession(String sql) {
         if (!mayHaveAlteredSessionState) {
             int end = sql.indexOf(';');
-            mayHaveAlteredSessionState = !SESSION_NEUTRAL_STATEMENT.matcher(sql).lookingAt()
+            mayHaveAlteredSessionState = !STATEMENT_THAT_LEAVES_SESSION_UNCHANGED.matcher(sql).lookingAt()
                     || (end >= 0 && !sql.substring(end + 1).isBlank());
         }
     }
@@ -88,7 +88,7 @@ final class HeldConnection {
     /** Whether the connection is open, and has been used only by the thread that obtained it. */
     boolean isOpenAndUsedOnlyByOwnerThread() {
         try {
-            return !isUsedByOtherThread && !connection.isClosed();
+            return !wasUsedByNonOwnerThread && !connection.isClosed();
         } catch (SQLException broken) {
             return false;
         }
@@ -121,16 +121,16 @@ final class HeldConnection {
      */
     Optional<List<Fence>> tryLendForStoringTokens(FenceTable table, TokenStoreAction tokenStoreAction)
             throws SQLException {
-        lentForStoringTokensLock.lock();
+        lockHeldWhileStoringTokens.lock();
         try {
-            boolean canLend = !isUsedByOtherThread
+            boolean canLend = !wasUsedByNonOwnerThread
                     && !mayHaveAlteredSessionState
                     && (!isCurrentSchemaSwitched || table.nameParts().size() > 1)
                     && !transactionGuard.hasUncommittedWork()
                     && !connection.isReadOnly();
             return canLend ? Optional.of(tokenStoreAction.use(connection)) : Optional.empty();
         } finally {
-            lentForStoringTokensLock.unlock();
+            lockHeldWhileStoringTokens.unlock();
         }
     }
 }

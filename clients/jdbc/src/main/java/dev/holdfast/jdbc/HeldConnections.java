@@ -33,7 +33,7 @@ final class HeldConnections {
      * Returns the current thread's connections if they all point to the same database. Otherwise returns none, because
      * only a new connection reveals which database the application has selected.
      */
-    List<HeldConnection> forCurrentThreadIfSameDatabase() {
+    List<HeldConnection> forCurrentThreadIfAllUseSameDatabase() {
         List<HeldConnection> all = forCurrentThread();
         return all.size() < 2
                         || all.stream()

@@ -125,7 +125,7 @@ final class MySqlSession extends FenceSession {
 
     @Override
     void verifyAndLockToken(Fence fence) throws SQLException {
-        verifyTokenWithLockClause("LOCK IN SHARE MODE", fence);
+        verifyTokenUsingRowLockClause("LOCK IN SHARE MODE", fence);
     }
 
     @Override
@@ -162,7 +162,7 @@ final class MySqlSession extends FenceSession {
 
     /** Accepts only SET TRANSACTION as a setup statement, because any other SET can call a function that writes. */
     @Override
-    boolean hasOnlySetupStatements(SqlText text) {
+    boolean hasOnlyTransactionSetupStatements(SqlText text) {
         return !text.statements().isEmpty() && text.allStatementsStartWith(SET_TRANSACTION);
     }
 

@@ -66,7 +66,7 @@ final class PostgresSession extends FenceSession {
      * read-only transaction may do. A transaction gets its ID at its first write, so one without an ID has written
      * nothing.
      */
-    private static final String READ_ONLY_WITHOUT_WRITES_SQL = """
+    private static final String IS_READ_ONLY_AND_HAS_NOT_WRITTEN_SQL = """
             SELECT current_setting('transaction_read_only')::boolean AND CASE
                 WHEN txid_current_if_assigned() IS NULL THEN true
                 ELSE (SELECT coalesce(bool_and(c.relpersistence IS NOT DISTINCT FROM 't'), false)
@@ -75,7 +75,7 @@ final class PostgresSession extends FenceSession {
                 END
             """;
 
-    private static final Pattern SETUP_STATEMENT = Pattern.compile("(SET|RESET|SHOW|LOCK|BEGIN|START) ");
+    private static final Pattern TRANSACTION_SETUP_STATEMENT = Pattern.compile("(SET|RESET|SHOW|LOCK|BEGIN|START) ");
     private static final Pattern NON_TRANSACTIONAL_STATEMENT = Pattern.compile(
             "(CREATE (UNIQUE )?INDEX|DROP INDEX|REINDEX \\w+) CONCURRENTLY |VACUUM |ALTER SYSTEM |(CREATE|DROP) (DATABASE|TABLESPACE) ");
 
@@ -211,8 +211,8 @@ final class PostgresSession extends FenceSession {
     }
 
     @Override
-    boolean hasOnlySetupStatements(SqlText text) {
-        return !text.statements().isEmpty() && text.allStatementsStartWith(SETUP_STATEMENT);
+    boolean hasOnlyTransactionSetupStatements(SqlText text) {
+        return !text.statements().isEmpty() && text.allStatementsStartWith(TRANSACTION_SETUP_STATEMENT);
     }
 
     /**
@@ -220,8 +220,8 @@ final class PostgresSession extends FenceSession {
      * of the driver, because SQL can turn read-only mode on or off.
      */
     @Override
-    boolean isReadOnlyWithoutWrites() throws SQLException {
-        return queryBoolean(READ_ONLY_WITHOUT_WRITES_SQL);
+    boolean isReadOnlyAndHasNotWritten() throws SQLException {
+        return queryBoolean(IS_READ_ONLY_AND_HAS_NOT_WRITTEN_SQL);
     }
 
     /**
@@ -247,7 +247,7 @@ final class PostgresSession extends FenceSession {
 
     @Override
     boolean mayHaveWrittenDespiteReadOnly() throws SQLException {
-        return !isReadOnlyWithoutWrites();
+        return !isReadOnlyAndHasNotWritten();
     }
 
     @Override

@@ -194,7 +194,7 @@ final class TransactionGuard {
         boolean isSetupOnly = false;
         if (hasActiveFences()) {
             for (String sql : sqlTexts) {
-                isSetupOnly = session().hasOnlySetupStatements(parseAndValidate(sql, isBatch)) && !isBatch;
+                isSetupOnly = session().hasOnlyTransactionSetupStatements(parseAndValidate(sql, isBatch)) && !isBatch;
             }
         }
         if (!connection.getAutoCommit()) {
@@ -254,7 +254,7 @@ final class TransactionGuard {
             isExternalTransactionValidated = true;
         }
         if (!isTransactionManagedByApplication
-                && (isExternalTransactionKnownWritable || !session().isReadOnlyWithoutWrites())) {
+                && (isExternalTransactionKnownWritable || !session().isReadOnlyAndHasNotWritten())) {
             isExternalTransactionKnownWritable = true;
             verifyAndLockTokens(transactionFences);
         } else if (!isReplicaLagCheckDoneOrUnneeded) {
@@ -365,7 +365,7 @@ final class TransactionGuard {
      * COPY can write despite that flag.
      */
     private boolean mayHaveWritten() throws SQLException {
-        return !connection.isReadOnly() || !session().isReadOnlyWithoutWrites();
+        return !connection.isReadOnly() || !session().isReadOnlyAndHasNotWritten();
     }
 
     private void resetTransactionState() {
