@@ -27,7 +27,7 @@ public final class HoldfastLockProvider implements ExtensibleLockProvider {
 
     private static final Logger LOG = System.getLogger(HoldfastLockProvider.class.getName());
 
-    private static final Duration MAX_KEEP_FOR = Duration.ofHours(24);
+    private static final Duration MAX_TIME_LOCKED_AFTER_RELEASE = Duration.ofHours(24);
 
     /** How long {@code SimpleLock.extend} waits for a lost key to be reacquired before it gives up. */
     private static final Duration REACQUIRE_TIMEOUT_WHEN_EXTENDING = Duration.ofSeconds(10);
@@ -102,14 +102,14 @@ public final class HoldfastLockProvider implements ExtensibleLockProvider {
         protected void doUnlock() {
             unlockedOrExtended.complete(null);
             Duration remaining = lockConfiguration.getLockAtLeastFor().minus(heldDuration());
-            if (remaining.compareTo(MAX_KEEP_FOR) > 0) {
+            if (remaining.compareTo(MAX_TIME_LOCKED_AFTER_RELEASE) > 0) {
                 LOG.log(
                         Level.WARNING,
                         "{0} stays locked for 24 more hours, which is the limit, and not for its lockAtLeastFor of {1}",
                         lockConfiguration.getName(),
                         lockConfiguration.getLockAtLeastFor());
             }
-            key.releaseAndKeepLockedFor(remaining.compareTo(MAX_KEEP_FOR) < 0 ? remaining : MAX_KEEP_FOR);
+            key.releaseAndKeepLockedFor(remaining.compareTo(MAX_TIME_LOCKED_AFTER_RELEASE) < 0 ? remaining : MAX_TIME_LOCKED_AFTER_RELEASE);
         }
 
         private Duration heldDuration() {

@@ -27,7 +27,7 @@ public final class MigratingLockProvider implements ExtensibleLockProvider {
      * The minimum time for which Holdfast's lock is held while the previous provider acquires its lock, even if
      * {@code lockAtMostFor} is shorter. Connection pools commonly wait 30 s for a connection.
      */
-    private static final Duration MIN_HOLD_WHILE_ACQUIRING_PREVIOUS_LOCK = Duration.ofMinutes(1);
+    private static final Duration MIN_HOLD_TIME_WHILE_AWAITING_PREVIOUS_PROVIDER = Duration.ofMinutes(1);
 
     private static final Duration UNLIMITED_LOCK_DURATION = Duration.ofDays(36_500);
 
@@ -62,22 +62,22 @@ public final class MigratingLockProvider implements ExtensibleLockProvider {
         Optional<SimpleLock> provisional = holdfastProvider.lock(new LockConfiguration(
                 ClockProvider.now(),
                 terms.getName(),
-                atMost.compareTo(MIN_HOLD_WHILE_ACQUIRING_PREVIOUS_LOCK) > 0
+                atMost.compareTo(MIN_HOLD_TIME_WHILE_AWAITING_PREVIOUS_PROVIDER) > 0
                         ? atMost
-                        : MIN_HOLD_WHILE_ACQUIRING_PREVIOUS_LOCK,
+                        : MIN_HOLD_TIME_WHILE_AWAITING_PREVIOUS_PROVIDER,
                 Duration.ZERO));
         if (provisional.isEmpty()) {
             return Optional.empty();
         }
-        Optional<SimpleLock> previousLock = Optional.empty();
+        Optional<SimpleLock> lockOfPreviousProvider = Optional.empty();
         try {
-            previousLock = previousProvider.lock(terms);
+            lockOfPreviousProvider = previousProvider.lock(terms);
         } finally {
-            if (previousLock.isEmpty()) {
+            if (lockOfPreviousProvider.isEmpty()) {
                 provisional.get().unlock();
             }
         }
-        if (previousLock.isEmpty()) {
+        if (lockOfPreviousProvider.isEmpty()) {
             return Optional.empty();
         }
         // Extend Holdfast's lock to restart its lockAtMostFor and lockAtLeastFor. They then begin later than those of
@@ -87,13 +87,13 @@ public final class MigratingLockProvider implements ExtensibleLockProvider {
             LockException lost = new LockException("cannot lock " + terms.getName()
                     + ": Holdfast's lock was lost while the previous provider took its own; see the earlier warning");
             try {
-                releasePreviousLockOfSkippedTask(previousLock.get(), terms);
+                unlockPreviousProviderForSkippedTask(lockOfPreviousProvider.get(), terms);
             } catch (RuntimeException e) {
                 lost.addSuppressed(e);
             }
             throw lost;
         }
-        return Optional.of(new CombinedLock(holdfastLock.get(), previousLock.get(), terms));
+        return Optional.of(new CombinedLock(holdfastLock.get(), lockOfPreviousProvider.get(), terms));
     }
 
     /**
@@ -108,12 +108,12 @@ public final class MigratingLockProvider implements ExtensibleLockProvider {
      * Releases the previous provider's lock for a task that will not run. It first extends the lock, if that is
      * supported, because only an extension can clear its {@code lockAtLeastFor}.
      */
-    private static void releasePreviousLockOfSkippedTask(SimpleLock previousLock, LockConfiguration config) {
+    private static void unlockPreviousProviderForSkippedTask(SimpleLock lockOfPreviousProvider, LockConfiguration config) {
         Optional<SimpleLock> extended;
         try {
-            extended = previousLock.extend(config.getLockAtMostFor(), Duration.ZERO);
+            extended = lockOfPreviousProvider.extend(config.getLockAtMostFor(), Duration.ZERO);
         } catch (UnsupportedOperationException e) {
-            extended = Optional.of(previousLock);
+            extended = Optional.of(lockOfPreviousProvider);
         }
         extended.ifPresent(SimpleLock::unlock);
     }
@@ -121,19 +121,19 @@ public final class MigratingLockProvider implements ExtensibleLockProvider {
     private static final class CombinedLock extends AbstractSimpleLock {
 
         private final SimpleLock holdfastLock;
-        private final SimpleLock previousLock;
+        private final SimpleLock lockOfPreviousProvider;
 
-        CombinedLock(SimpleLock holdfastLock, SimpleLock previousLock, LockConfiguration config) {
+        CombinedLock(SimpleLock holdfastLock, SimpleLock lockOfPreviousProvider, LockConfiguration config) {
             super(config);
             this.holdfastLock = holdfastLock;
-            this.previousLock = previousLock;
+            this.lockOfPreviousProvider = lockOfPreviousProvider;
         }
 
         /** Unlocks in reverse order, so that a pod that gets Holdfast's lock also finds the other one free. */
         @Override
         protected void doUnlock() {
             try {
-                previousLock.unlock();
+                lockOfPreviousProvider.unlock();
             } finally {
                 holdfastLock.unlock();
             }
@@ -146,7 +146,7 @@ public final class MigratingLockProvider implements ExtensibleLockProvider {
         @Override
         protected Optional<SimpleLock> doExtend(LockConfiguration config) {
             Optional<SimpleLock> extendedPrevious =
-                    previousLock.extend(config.getLockAtMostFor(), config.getLockAtLeastFor());
+                    lockOfPreviousProvider.extend(config.getLockAtMostFor(), config.getLockAtLeastFor());
             if (extendedPrevious.isEmpty()) {
                 holdfastLock.unlock();
                 return Optional.empty();

@@ -31,7 +31,7 @@ final class ReacquiringKey {
     private static final Duration RETRY_DELAY = Duration.ofMillis(500);
 
     /** The shortest time for which the sidecar can keep a released key locked ({@code keepFor}). */
-    private static final Duration MIN_KEEP_FOR = Duration.ofSeconds(1);
+    private static final Duration MIN_TIME_LOCKED_AFTER_RELEASE = Duration.ofSeconds(1);
 
     private final Holdfast holdfast;
     private final String lockName;
@@ -71,13 +71,13 @@ final class ReacquiringKey {
 
     /**
      * Releases the key, but keeps other pods from acquiring it for the given delay of at most 24 hours. The Redis nodes
-     * enforce the delay, even if this pod exits. If the delay is below {@link #MIN_KEEP_FOR}, or the release fails,
+     * enforce the delay, even if this pod exits. If the delay is below {@link #MIN_TIME_LOCKED_AFTER_RELEASE}, or the release fails,
      * this process enforces the delay itself: it holds or reacquires the key until the delay has passed.
      */
     void releaseAndKeepLockedFor(Duration delay) {
         long deadline = System.nanoTime() + delay.toNanos();
         Lease last = lease();
-        boolean canRedisEnforceDelay = delay.compareTo(MIN_KEEP_FOR) >= 0;
+        boolean canRedisEnforceDelay = delay.compareTo(MIN_TIME_LOCKED_AFTER_RELEASE) >= 0;
         if (delay.isNegative() || delay.isZero() || (canRedisEnforceDelay && last.release(delay))) {
             close();
             return;
