@@ -44,7 +44,7 @@ final class ElectionRunner implements SmartLifecycle {
     /** The {@link System#nanoTime} at which the current election was started. */
     private volatile long startedAtNanos;
 
-    private final Set<Method> methodsWarnedOfLongRun = ConcurrentHashMap.newKeySet();
+    private final Set<Method> methodsAlreadyReportedAsLongRunning = ConcurrentHashMap.newKeySet();
 
     /** Receives the start and the end of one leadership term. */
     interface TermListener {
@@ -96,7 +96,7 @@ final class ElectionRunner implements SmartLifecycle {
     }
 
     private void warnOfLongRun(Method method) {
-        if (methodsWarnedOfLongRun.add(method)) {
+        if (methodsAlreadyReportedAsLongRunning.add(method)) {
             LOG.log(
                     Level.WARNING,
                     "{0} has run for more than {1} s, and a hand-over of {2} waits no longer, so two pods could run it at"

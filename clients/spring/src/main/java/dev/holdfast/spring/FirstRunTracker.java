@@ -34,7 +34,7 @@ final class FirstRunTracker implements SmartInitializingSingleton {
      * from ever running. Applications are rarely deployed at shorter intervals than this, so a task with a shorter
      * period is safe.
      */
-    private static final Duration LONG_PERIOD_WARNING_THRESHOLD = Duration.ofHours(1);
+    private static final Duration MIN_TASK_PERIOD_THAT_CAUSES_WARNING = Duration.ofHours(1);
 
     private final ListableBeanFactory beanFactory;
     private final GuardedMethodRegistry guardedMethodRegistry;
@@ -101,7 +101,7 @@ final class FirstRunTracker implements SmartInitializingSingleton {
 
     private void addPendingFirstRun(Method method, FirstRun run) {
         pendingFirstRuns.put(method, run);
-        if (run.period().compareTo(LONG_PERIOD_WARNING_THRESHOLD) >= 0) {
+        if (run.period().compareTo(MIN_TASK_PERIOD_THAT_CAUSES_WARNING) >= 0) {
             LOG.log(
                     Level.WARNING,
                     "rollouts can keep {0} from running: its schedule begins with each process, and a pod that starts as a"

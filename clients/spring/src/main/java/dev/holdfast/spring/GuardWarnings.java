@@ -104,7 +104,7 @@ final class GuardWarnings implements SmartInitializingSingleton {
         try {
             for (Method method : GuardedMethod.findAnnotatedMethods(type)) {
                 boolean isLocked = AnnotatedElementUtils.hasAnnotation(method, Locked.class);
-                (isLocked ? staleEntityWarning(method) : skippedOnStandbyWarning(type, method))
+                (isLocked ? staleEntityWarning(method) : warningIfStandbyWouldLoseWork(type, method))
                         .or(() -> bypassedProxyWarning(type, method))
                         .ifPresent(warning -> LOG.log(
                                 Level.WARNING,
@@ -122,7 +122,7 @@ final class GuardWarnings implements SmartInitializingSingleton {
      * Returns a warning if a framework that calls this {@link LeaderOnly} method would lose work. In a standby the
      * method returns immediately, which web, messaging, batch, job and event frameworks treat as success.
      */
-    private Optional<String> skippedOnStandbyWarning(Class<?> type, Method method) {
+    private Optional<String> warningIfStandbyWouldLoseWork(Class<?> type, Method method) {
         if (hasAnyAnnotation(method, Set.of("RequestMapping", "HttpExchange", "HttpMethod"))) {
             return Optional.of("a standby responds with success, and does nothing; " + REMOVE_LEADER_ONLY_HINT
                     + ", or send the requests only to the leader, with exposure.service of the lock");

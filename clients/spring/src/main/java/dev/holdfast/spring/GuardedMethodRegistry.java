@@ -31,7 +31,7 @@ final class GuardedMethodRegistry implements BeanPostProcessor, PriorityOrdered,
      * For each bean with {@link Locked} or {@link LeaderOnly} methods, one of those methods. After startup, each of
      * these beans is checked for a proxy, and the method is named in the error.
      */
-    private final Map<String, Method> sampleGuardedMethodByBeanName = new ConcurrentHashMap<>();
+    private final Map<String, Method> oneGuardedMethodPerBeanName = new ConcurrentHashMap<>();
 
     GuardedMethodRegistry(
             ConfigurableListableBeanFactory beanFactory, Environment environment, JoinedElections elections) {
@@ -79,7 +79,7 @@ final class GuardedMethodRegistry implements BeanPostProcessor, PriorityOrdered,
     @Override
     public Object postProcessBeforeInitialization(Object bean, String name) {
         registerClass(ClassUtils.getUserClass(bean))
-                .forEach(guardedMethod -> sampleGuardedMethodByBeanName.put(name, guardedMethod.method()));
+                .forEach(guardedMethod -> oneGuardedMethodPerBeanName.put(name, guardedMethod.method()));
         return bean;
     }
 
@@ -124,7 +124,7 @@ final class GuardedMethodRegistry implements BeanPostProcessor, PriorityOrdered,
 
     @Override
     public void afterSingletonsInstantiated() {
-        sampleGuardedMethodByBeanName.forEach((name, method) -> {
+        oneGuardedMethodPerBeanName.forEach((name, method) -> {
             if (beanFactory.getBeanProvider(Holdfast.class).getIfAvailable() == null) {
                 throw GuardedMethod.cannotGuardError(
                         method,

@@ -12,14 +12,14 @@ import org.springframework.core.type.AnnotatedTypeMetadata;
  */
 final class HealthIsEnabled extends SpringBootCondition {
 
-    private static final String HOLDFAST_ENABLED_PROPERTY = "management.health.holdfast.enabled";
+    private static final String HOLDFAST_INDICATOR_ENABLED_PROPERTY = "management.health.holdfast.enabled";
     private static final String DEFAULTS_ENABLED_PROPERTY = "management.health.defaults.enabled";
 
     @Override
     public ConditionOutcome getMatchOutcome(ConditionContext context, AnnotatedTypeMetadata metadata) {
         Environment environment = context.getEnvironment();
-        String property = environment.containsProperty(HOLDFAST_ENABLED_PROPERTY)
-                ? HOLDFAST_ENABLED_PROPERTY
+        String property = environment.containsProperty(HOLDFAST_INDICATOR_ENABLED_PROPERTY)
+                ? HOLDFAST_INDICATOR_ENABLED_PROPERTY
                 : DEFAULTS_ENABLED_PROPERTY;
         boolean isEnabled = !Boolean.FALSE.equals(environment.getProperty(property, Boolean.class));
         return new ConditionOutcome(isEnabled, property + " counts as " + isEnabled);

@@ -32,7 +32,7 @@ public final class HoldfastLockRegistry implements ExpirableLockRegistry, Renewa
     private static final Logger LOG = System.getLogger(HoldfastLockRegistry.class.getName());
 
     /** The number of cached locks at which {@link #obtain} starts to evict unused ones. */
-    private static final int EVICTION_SIZE_THRESHOLD = 100_000;
+    private static final int CACHE_SIZE_THAT_TRIGGERS_EVICTION = 100_000;
 
     private static final long MIN_IDLE_MILLIS_BEFORE_EVICTION = 60_000;
 
@@ -74,7 +74,7 @@ public final class HoldfastLockRegistry implements ExpirableLockRegistry, Renewa
      */
     @Override
     public Lock obtain(Object lockKey) {
-        if (locksByKey.size() >= EVICTION_SIZE_THRESHOLD
+        if (locksByKey.size() >= CACHE_SIZE_THAT_TRIGGERS_EVICTION
                 && System.nanoTime() - lastEvictionScanAtNanos > MIN_EVICTION_INTERVAL.toNanos()) {
             lastEvictionScanAtNanos = System.nanoTime();
             expireUnusedOlderThan(MIN_IDLE_MILLIS_BEFORE_EVICTION);

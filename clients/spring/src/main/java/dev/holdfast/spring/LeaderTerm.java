@@ -22,7 +22,7 @@ final class LeaderTerm {
      * two pods do not fire at the same instant, so a successor that took over sooner could repeat a short scheduled
      * task.
      */
-    private static final Duration MIN_LEADERSHIP_AFTER_RUN_START = Duration.ofMillis(500);
+    private static final Duration MIN_TIME_TO_KEEP_LEADING_AFTER_RUN_STARTS = Duration.ofMillis(500);
 
     private static final long ACTIVE_RUNS_CHECK_INTERVAL_MILLIS = 20;
 
@@ -32,7 +32,7 @@ final class LeaderTerm {
     private final CountDownLatch termEndedLatch = new CountDownLatch(1);
     private final Map<Thread, ActiveRun> runsByThread = new HashMap<>();
     private final Set<Thread> threadsInterruptedAtTermEnd = new HashSet<>();
-    private long lastRunStartNanos = System.nanoTime() - MIN_LEADERSHIP_AFTER_RUN_START.toNanos();
+    private long lastRunStartNanos = System.nanoTime() - MIN_TIME_TO_KEEP_LEADING_AFTER_RUN_STARTS.toNanos();
 
     /**
      * One running call of a {@link LeaderOnly} method.
@@ -119,7 +119,7 @@ final class LeaderTerm {
         markEnded();
         long startNanos = System.nanoTime();
         while (!runsByThread.isEmpty()
-                || System.nanoTime() - lastRunStartNanos < MIN_LEADERSHIP_AFTER_RUN_START.toNanos()) {
+                || System.nanoTime() - lastRunStartNanos < MIN_TIME_TO_KEEP_LEADING_AFTER_RUN_STARTS.toNanos()) {
             boolean isLeaseStillValid = lease.isHeld() || lease.isHandingOver();
             if (!isLeaseStillValid || exceedsHandOverTimeout(startNanos)) {
                 runsByThread.keySet().stream()

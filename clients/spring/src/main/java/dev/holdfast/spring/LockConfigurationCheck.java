@@ -83,20 +83,20 @@ final class LockConfigurationCheck implements SmartInitializingSingleton {
     }
 
     private List<String> leaderLockNames() {
-        return withLockFromPropertyIfActive(
+        return withLockNameFromPropertyIfInEffect(
                 List.copyOf(elections.lockNames()),
                 StarterProperties.LEADER_LOCK_NAME_PROPERTY,
                 OptionalLibrary.SPRING_INTEGRATION);
     }
 
     private List<String> mutexLockNames() {
-        List<String> locks = withLockFromPropertyIfActive(
+        List<String> locks = withLockNameFromPropertyIfInEffect(
                 guardedMethodRegistry.mutexLockNames(),
                 StarterProperties.MUTEX_LOCK_NAME_PROPERTY,
                 OptionalLibrary.SPRING_INTEGRATION);
-        locks = withLockFromPropertyIfActive(
+        locks = withLockNameFromPropertyIfInEffect(
                 locks, StarterProperties.SHEDLOCK_LOCK_NAME_PROPERTY, OptionalLibrary.SHEDLOCK);
-        return withLockFromPropertyIfActive(
+        return withLockNameFromPropertyIfInEffect(
                 locks, StarterProperties.SHEDLOCK_MIGRATION_PROPERTY, OptionalLibrary.SHEDLOCK);
     }
 
@@ -105,7 +105,7 @@ final class LockConfigurationCheck implements SmartInitializingSingleton {
      * library that uses the property is present. Without the library, the application may be using the property for a
      * purpose of its own.
      */
-    private List<String> withLockFromPropertyIfActive(List<String> locks, String property, OptionalLibrary library) {
+    private List<String> withLockNameFromPropertyIfInEffect(List<String> locks, String property, OptionalLibrary library) {
         List<String> all = new ArrayList<>(locks);
         if (library.isPresent()
                 && StarterProperties.read(environment, StarterProperties.SIDECAR_URL_PROPERTY)

@@ -25,7 +25,7 @@ final class OpenJpaSessions {
      * the lock is acquired. It is bound from {@link #releaseConnectionsBeforeWaitingForKey} to
      * {@link #clearRefreshPending}.
      */
-    private static final String ENTITY_REFRESH_PENDING_MARKER_KEY = OpenJpaSessions.class.getName();
+    private static final String RESOURCE_KEY_MARKING_PENDING_REFRESH = OpenJpaSessions.class.getName();
 
     private OpenJpaSessions() {}
 
@@ -54,7 +54,7 @@ final class OpenJpaSessions {
 
     /** Whether this thread has a Hibernate session with loaded entities, and no refresh is pending for them. */
     static boolean mayHaveStaleEntities() {
-        return !TransactionSynchronizationManager.hasResource(ENTITY_REFRESH_PENDING_MARKER_KEY)
+        return !TransactionSynchronizationManager.hasResource(RESOURCE_KEY_MARKING_PENDING_REFRESH)
                 && threadEntityManagers().stream()
                         .anyMatch(each ->
                                 isHibernate(each) && !managedEntitiesOf(each).isEmpty());
@@ -83,11 +83,11 @@ final class OpenJpaSessions {
             }
             session.getJdbcCoordinator().getLogicalConnection().manualDisconnect(); // The session reconnects on demand.
         }
-        TransactionSynchronizationManager.bindResource(ENTITY_REFRESH_PENDING_MARKER_KEY, true);
+        TransactionSynchronizationManager.bindResource(RESOURCE_KEY_MARKING_PENDING_REFRESH, true);
     }
 
     static void clearRefreshPending() {
-        TransactionSynchronizationManager.unbindResourceIfPossible(ENTITY_REFRESH_PENDING_MARKER_KEY);
+        TransactionSynchronizationManager.unbindResourceIfPossible(RESOURCE_KEY_MARKING_PENDING_REFRESH);
     }
 
     /**

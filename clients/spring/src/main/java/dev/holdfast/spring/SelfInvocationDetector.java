@@ -109,7 +109,7 @@ final class SelfInvocationDetector extends ClassVisitor {
         private final String callerMethodName;
         private final List<GuardedMethod> guardedMethodsMatchingCaller;
         private final List<GuardedMethod> calledGuardedMethods = new ArrayList<>();
-        private boolean mayUseOtherInstanceOfClass;
+        private boolean mayUseOtherInstanceOfScannedClass;
 
         CallerMethodVisitor(String name, String descriptor) {
             super(SpringAsmInfo.ASM_VERSION);
@@ -119,7 +119,7 @@ final class SelfInvocationDetector extends ClassVisitor {
         }
 
         private void recordIfDescriptorMentionsScannedClass(String descriptor) {
-            mayUseOtherInstanceOfClass |= descriptor.contains('L' + scannedClassInternalName + ';');
+            mayUseOtherInstanceOfScannedClass |= descriptor.contains('L' + scannedClassInternalName + ';');
         }
 
         @Override
@@ -162,7 +162,7 @@ final class SelfInvocationDetector extends ClassVisitor {
                 boolean leadsAlready = guardedMethod.keyExpression().isEmpty()
                         && guardedMethodsMatchingCaller.stream()
                                 .anyMatch(outer -> outer.lockName().equals(guardedMethod.lockName()));
-                if (!mayUseOtherInstanceOfClass && !leadsAlready) {
+                if (!mayUseOtherInstanceOfScannedClass && !leadsAlready) {
                     throw GuardedMethod.cannotGuardError(
                             guardedMethod.method(),
                             callerMethodName

@@ -36,7 +36,7 @@ final class ShedLockMigration implements BeanPostProcessor, SmartInitializingSin
     @Override
     public Object postProcessAfterInitialization(Object bean, String name) {
         if (bean instanceof LockProvider previousProvider && !usesHoldfast(previousProvider)) {
-            Optional<HoldfastLockProvider> holdfast = migrationLockProviderIfConfigured();
+            Optional<HoldfastLockProvider> holdfast = holdfastProviderIfMigrationIsConfigured();
             if (holdfast.isPresent()) {
                 return new MigratingProviderWrapper(
                         new MigratingLockProvider(holdfast.get(), previousProvider), previousProvider);
@@ -51,7 +51,7 @@ final class ShedLockMigration implements BeanPostProcessor, SmartInitializingSin
      */
     @Override
     public void afterSingletonsInstantiated() {
-        if (migrationLockProviderIfConfigured().isEmpty()) {
+        if (holdfastProviderIfMigrationIsConfigured().isEmpty()) {
             return;
         }
         Optional<String> finalLock = readProperty(StarterProperties.SHEDLOCK_LOCK_NAME_PROPERTY);
@@ -83,7 +83,7 @@ final class ShedLockMigration implements BeanPostProcessor, SmartInitializingSin
      * Returns a provider for the migration lock, or empty if migration is not configured. This bean can exist without
      * that configuration, because a Spring AOT build always includes it.
      */
-    private Optional<HoldfastLockProvider> migrationLockProviderIfConfigured() {
+    private Optional<HoldfastLockProvider> holdfastProviderIfMigrationIsConfigured() {
         return readProperty(StarterProperties.SHEDLOCK_MIGRATION_PROPERTY)
                 .flatMap(lock -> Optional.ofNullable(applicationContext
                                 .getBeanProvider(Holdfast.class)
