@@ -70,7 +70,7 @@ public record ConditionMessage(int nextShards, Set<Flag> flags, String report) {
          * is written while a sidecar starts or stops, because released operators recognize those states by the
          * message's first word.
          */
-        private boolean appliesToNonHolder(Cause cause) {
+        private boolean isWrittenForNonHolder(Cause cause) {
             return switch (this) {
                 case SUPERVISED, WITHOUT_WORKER, FAILING, NEVER_ASKED, ASKING, HAND_OVER_TIMEOUT ->
                     cause == Cause.CAMPAIGNING;
@@ -104,7 +104,7 @@ public record ConditionMessage(int nextShards, Set<Flag> flags, String report) {
     /** Creates the message of a pod that holds nothing. Flags that do not apply to the cause are omitted. */
     public static ConditionMessage of(CandidateReport candidate, Set<Flag> flags) {
         return new ConditionMessage(0, flags, candidate.conditionMessage())
-                .retainFlags(flag -> flag.appliesToNonHolder(candidate.cause()));
+                .retainFlags(flag -> flag.isWrittenForNonHolder(candidate.cause()));
     }
 
     private ConditionMessage retainFlags(Predicate<Flag> isKept) {
