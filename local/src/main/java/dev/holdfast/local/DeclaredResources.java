@@ -113,7 +113,7 @@ record DeclaredResources(List<DeclaredNodeSet> nodeSets, List<DeclaredLock> lock
             var place = files.size() == 1 ? files.getFirst() + ": declares" : "the files given declare";
             throw new UsageException(place + " no DistributedLock; add one");
         }
-        addMissingNodeSetsOfExportedLocks(documentsOfLocks.values(), nodeSets);
+        addMissingNodeSetsForLocksExportedFromCluster(documentsOfLocks.values(), nodeSets);
         var locks = new ArrayList<DeclaredLock>();
         for (var entry : documentsOfLocks.entrySet()) {
             var spec = parseLockSpec(entry.getValue());
@@ -175,7 +175,7 @@ record DeclaredResources(List<DeclaredNodeSet> nodeSets, List<DeclaredLock> lock
      * Adds each node set that is missing from the files but used by a lock that was exported from a cluster. The added
      * set's {@code maxLeaseDuration} covers the longest lease of those locks.
      */
-    private static void addMissingNodeSetsOfExportedLocks(
+    private static void addMissingNodeSetsForLocksExportedFromCluster(
             Collection<YamlDocument> locks, Map<String, DeclaredNodeSet> nodeSets) throws UsageException {
         var maxLease = new LinkedHashMap<String, Duration>();
         for (var document : locks) {

@@ -104,7 +104,7 @@ final class Demo {
      */
     private Sample measureHandOver(Sample holder) throws LauncherException {
         consoleOutput.printStep("resign, median of " + MEASURED_HAND_OVER_COUNT);
-        warmUpFollowerResignEndpoints(holder);
+        warmUpResignEndpointOnFollowers(holder);
         monitor.setFastPolling(true);
         var times = new ArrayList<Duration>();
         var last = holder;
@@ -208,7 +208,7 @@ final class Demo {
      * Warms up each follower with a resign request, which it rejects. The first POST in a JVM loads classes, and that
      * must not be part of the measured hand-over time.
      */
-    private void warmUpFollowerResignEndpoints(Sample holder) {
+    private void warmUpResignEndpointOnFollowers(Sample holder) {
         for (var pod : cluster.pods()) {
             if (!pod.name().equals(holder.pod())) {
                 try {

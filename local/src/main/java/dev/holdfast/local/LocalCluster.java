@@ -43,8 +43,8 @@ final class LocalCluster implements AutoCloseable {
     private final Ports portAllocator = new Ports();
     private final List<RedisServer> redisNodes = new CopyOnWriteArrayList<>();
     private final List<Pod> pods = new CopyOnWriteArrayList<>();
-    private final Map<DeclaredNodeSet, LockFile.Nodes> nodeConnectionConfigBySet = new HashMap<>();
-    private final Map<DeclaredNodeSet, NodeSet> engineNodeSetByDeclaredSet = new HashMap<>();
+    private final Map<DeclaredNodeSet, LockFile.Nodes> redisConnectionConfigByNodeSet = new HashMap<>();
+    private final Map<DeclaredNodeSet, NodeSet> redlockNodeSetByDeclaredNodeSet = new HashMap<>();
     private volatile boolean closed;
 
     /** A simulated pod: one sidecar process, with its API client and its separate port for probes and metrics. */
@@ -106,7 +106,7 @@ final class LocalCluster implements AutoCloseable {
 
     /** Queries whether each Redis node of a set is available, unreachable, or quarantined after a restart. */
     List<NodeStatus> inspectNodes(DeclaredNodeSet set) {
-        return NodeSetAdmin.inspect(requireNonNull(engineNodeSetByDeclaredSet.get(set)));
+        return NodeSetAdmin.inspect(requireNonNull(redlockNodeSetByDeclaredNodeSet.get(set)));
     }
 
     Stream<RestartableProcess> processes() {
@@ -136,7 +136,7 @@ final class LocalCluster implements AutoCloseable {
             for (var server : servers) {
                 server.awaitResponsive();
             }
-            nodeConnectionConfigBySet.put(set, initializeNodeSet(set, servers));
+            redisConnectionConfigByNodeSet.put(set, initializeNodeSet(set, servers));
         }
     }
 
@@ -154,7 +154,7 @@ final class LocalCluster implements AutoCloseable {
         var nodeSet = NodeSet.managed(set.name(), uid, endpoints, maxLeaseDuration, false, Security.none());
         try {
             NodeSetAdmin.create(nodeSet);
-            engineNodeSetByDeclaredSet.put(set, nodeSet);
+            redlockNodeSetByDeclaredNodeSet.put(set, nodeSet);
         } catch (UnusableNodeException e) {
             throw new LauncherException("the Redis nodes cannot form a set: " + e.getMessage());
         }
@@ -193,7 +193,7 @@ final class LocalCluster implements AutoCloseable {
                                 .file(
                                         lock.name(),
                                         lock.namespace(),
-                                        requireNonNull(nodeConnectionConfigBySet.get(lock.nodeSet())))
+                                        requireNonNull(redisConnectionConfigByNodeSet.get(lock.nodeSet())))
                                 // These pods have no Service or readiness gate. So a pod counts as idle until its
                                 // application requests the lock, even if the lock is configured to wait for readiness
                                 // instead.

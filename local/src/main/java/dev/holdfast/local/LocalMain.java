@@ -52,7 +52,7 @@ public final class LocalMain {
                 // Once a signal has closed the cluster, every step fails. Those failures are not worth reporting.
                 if (!cluster.isClosed()) {
                     consoleOutput.printFailure(String.valueOf(e.getMessage()));
-                    processSupervisor.keepLogs();
+                    processSupervisor.preserveLogsAfterExit();
                     throw new LauncherException(e.getMessage() + " (logs: " + processSupervisor.directory() + ")");
                 }
             } finally {

@@ -209,12 +209,12 @@ final class LockDiagnosis {
             return needsAttentionVerdict(describeRedisQuorum());
         }
         if (!flapping.shards().isEmpty()) {
-            return needsAttentionVerdict(describeShardsWithHasOrHave(flapping.shards()) + " lost an owner "
+            return needsAttentionVerdict(describeShardsFollowedByHasOrHave(flapping.shards()) + " lost an owner "
                     + flapping.ownerLossCount() + " times in 10 min, which points to a poison message");
         }
         if (isShardsMode()) {
             return shardOwners.unownedShards().isEmpty()
-                    ? diagnoseFullyOwnedShards()
+                    ? diagnoseLockWhoseShardsAllHaveOwners()
                     : diagnoseUnownedShards(shardOwners.unownedShards());
         }
         if (!termHistory.currentTerms().isEmpty()) {
@@ -242,14 +242,14 @@ final class LockDiagnosis {
         int empty = spec.holders() - podsInState(HOLDS).size();
         return spec.holders() > 1 && empty > 0
                 ? needsAttentionVerdict(empty + (empty == 1 ? " slot" : " slots") + " without a holder; "
-                        + describeTopReasonPodsCannotHoldLock())
+                        + describeMostCommonReasonPodsCannotHoldLock())
                 : healthyVerdict("no other pod can take over: "
                         + podsInState(CANNOT).getFirst().why());
     }
 
-    private LockVerdict diagnoseFullyOwnedShards() {
+    private LockVerdict diagnoseLockWhoseShardsAllHaveOwners() {
         if (!podsInState(CANNOT).isEmpty()) {
-            return healthyVerdict("all shards have an owner; " + describeTopReasonPodsCannotHoldLock());
+            return healthyVerdict("all shards have an owner; " + describeMostCommonReasonPodsCannotHoldLock());
         }
         int asking = podsInState(HOLDS).size() + podsInState(READY).size();
         return healthyVerdict(
@@ -261,7 +261,7 @@ final class LockDiagnosis {
     private LockVerdict diagnoseUnownedShards(List<Integer> vacant) {
         var messagePrefix = vacant.size() == shardOwners.shardCount()
                 ? "no shard has an owner; "
-                : describeShardsWithHasOrHave(vacant) + " no owner; ";
+                : describeShardsFollowedByHasOrHave(vacant) + " no owner; ";
         if (podsInState(HOLDS).isEmpty()) {
             return diagnoseLockWithNoEligiblePod(messagePrefix);
         }
@@ -271,18 +271,18 @@ final class LockDiagnosis {
         return needsAttentionVerdict(messagePrefix
                 + (podsInState(CANNOT).isEmpty()
                         ? "the pods that ask send more=false, or their sidecars lack CPU; add pods, or raise the CPU limit"
-                        : describeTopReasonPodsCannotHoldLock()
+                        : describeMostCommonReasonPodsCannotHoldLock()
                                 + "; the others send more=false, or their sidecars lack CPU"));
     }
 
     private LockVerdict diagnoseLockWithNoEligiblePod(String messagePrefix) {
         return podsInState(CANNOT).isEmpty()
                 ? idleVerdict("no pod uses it now")
-                : needsAttentionVerdict(messagePrefix + describeTopReasonPodsCannotHoldLock());
+                : needsAttentionVerdict(messagePrefix + describeMostCommonReasonPodsCannotHoldLock());
     }
 
     /** Describes the most common reason why pods cannot hold the lock. In a tie, the first reason wins. */
-    private String describeTopReasonPodsCannotHoldLock() {
+    private String describeMostCommonReasonPodsCannotHoldLock() {
         var counts = podsInState(CANNOT).stream().collect(groupingBy(PodVerdict::why, LinkedHashMap::new, counting()));
         var mostCommon = Collections.max(counts.entrySet(), Map.Entry.comparingByValue());
         int living = podVerdicts.size() - podsInState(ENDED).size();
@@ -339,7 +339,7 @@ final class LockDiagnosis {
         return span.toHours() < 48 ? span.toHours() + " h" : span.toDays() + " days";
     }
 
-    private static String describeShardsWithHasOrHave(List<Integer> shards) {
+    private static String describeShardsFollowedByHasOrHave(List<Integer> shards) {
         return ShardOwners.describeShards(shards) + (shards.size() == 1 ? " has" : " have");
     }
 

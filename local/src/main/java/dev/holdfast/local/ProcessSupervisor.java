@@ -97,7 +97,7 @@ final class ProcessSupervisor implements AutoCloseable {
     }
 
     /** Tells the watchdog not to delete the temporary directory on exit, so that the user can read the logs. */
-    void keepLogs() {
+    void preserveLogsAfterExit() {
         try {
             watchdog.outputWriter().append("keep\n").flush();
         } catch (IOException _) {

@@ -19,8 +19,8 @@ import java.util.stream.IntStream;
 record ShardOwners(int shardCount, List<ObservedTerm> currentTerms) {
     // The thresholds for flapping shards. They must match those of the kubectl plugin.
     private static final Duration FLAPPING_WINDOW = Duration.ofMinutes(10);
-    private static final int MAX_OWNER_CHANGES_IN_WINDOW = 5;
-    private static final int MAX_OWNER_CRASHES_IN_WINDOW = 2;
+    private static final int MAX_OWNER_CHANGES_PER_FLAPPING_WINDOW = 5;
+    private static final int MAX_OWNER_CRASHES_PER_FLAPPING_WINDOW = 2;
 
     /**
      * The shards that change owners suspiciously often, as when a poison message crashes each owner, and how many times
@@ -75,7 +75,7 @@ record ShardOwners(int shardCount, List<ObservedTerm> currentTerms) {
         long crashes = losses.stream()
                 .filter(term -> term.ended() == TermLog.TermEndReason.Vanished)
                 .count();
-        return losses.size() > MAX_OWNER_CHANGES_IN_WINDOW || crashes > MAX_OWNER_CRASHES_IN_WINDOW ? losses.size() : 0;
+        return losses.size() > MAX_OWNER_CHANGES_PER_FLAPPING_WINDOW || crashes > MAX_OWNER_CRASHES_PER_FLAPPING_WINDOW ? losses.size() : 0;
     }
 
     /** Describes shard numbers for a message, such as {@code shards 0-3, 7}. */

@@ -70,7 +70,7 @@ class ProcessSupervisorTest {
         child.start();
         child.onExit().join();
 
-        processSupervisor.keepLogs();
+        processSupervisor.preserveLogsAfterExit();
         processSupervisor.close();
 
         assertThat(child.lastLogLine()).isEqualTo("last words");
