@@ -29,7 +29,7 @@ final class AsyncLogWriter {
     private final Duration writeWaitTimeout;
     private final BlockingQueue<QueuedEvent> queue = new ArrayBlockingQueue<>(QUEUE_CAPACITY);
     private final AtomicLong droppedEventCount = new AtomicLong();
-    private volatile boolean isWriteWaitSkippedUntilQueueDrains;
+    private volatile boolean shouldCallersSkipWaitingUntilQueueDrains;
 
     private record QueuedEvent(LogEvent event, CountDownLatch written) {}
 
@@ -53,9 +53,9 @@ final class AsyncLogWriter {
         QueuedEvent queuedEvent = new QueuedEvent(event, new CountDownLatch(1));
         if (!queue.offer(queuedEvent)) {
             droppedEventCount.incrementAndGet();
-        } else if (!isWriteWaitSkippedUntilQueueDrains) {
+        } else if (!shouldCallersSkipWaitingUntilQueueDrains) {
             try {
-                isWriteWaitSkippedUntilQueueDrains =
+                shouldCallersSkipWaitingUntilQueueDrains =
                         !queuedEvent.written.await(writeWaitTimeout.toMillis(), TimeUnit.MILLISECONDS);
             } catch (InterruptedException _) {
                 Thread.currentThread().interrupt();
@@ -79,7 +79,7 @@ final class AsyncLogWriter {
                 }
                 write(formatter.apply(next.event));
                 next.written.countDown();
-                isWriteWaitSkippedUntilQueueDrains &= !queue.isEmpty();
+                shouldCallersSkipWaitingUntilQueueDrains &= !queue.isEmpty();
             } catch (InterruptedException _) {
                 return; // This thread is never interrupted.
             }
