@@ -31,7 +31,7 @@ final class Faults {
      * The nodes of a new external set count toward the quorum only after twice its {@code maxLeaseDuration}, and that
      * setting is at most ten minutes.
      */
-    private static final Duration NEW_NODE_SET_NO_QUORUM_GRACE_PERIOD = Duration.ofMinutes(20);
+    private static final Duration TIME_FOR_NEW_NODE_SET_TO_REACH_QUORUM = Duration.ofMinutes(20);
 
     /** Reasons of a lock's Ready condition that mean that its node set, not the lock itself, is not Ready. */
     private static final Set<String> NODE_SET_NOT_READY_REASONS = Set.of("NoQuorum", "NodeSetStarting");
@@ -145,7 +145,7 @@ final class Faults {
                 .filter(node -> node.state() != RedisNodeSetStatus.State.Unreachable)
                 .count();
         Instant created = Instant.parse(set.getMetadata().getCreationTimestamp());
-        return responding >= status.quorum() && now.isBefore(created.plus(NEW_NODE_SET_NO_QUORUM_GRACE_PERIOD));
+        return responding >= status.quorum() && now.isBefore(created.plus(TIME_FOR_NEW_NODE_SET_TO_REACH_QUORUM));
     }
 
     private static boolean isReady(List<Condition> conditions) {

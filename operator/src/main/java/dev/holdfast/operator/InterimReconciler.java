@@ -30,7 +30,7 @@ final class InterimReconciler implements AutoCloseable {
     private final Supplier<@Nullable Lease> leaseReader;
     private final LeaderLiveness leaderLiveness;
     private final Supplier<EndpointSync> endpointSyncFactory;
-    private final BooleanSupplier areHolderRoutingCachesCurrent;
+    private final BooleanSupplier areCachesForRoutingCurrent;
     private final Thread thread = Thread.ofVirtual().name("stand-in").unstarted(this::run);
     private volatile boolean closed;
     private volatile boolean mayLeaderBeDown = true;
@@ -47,11 +47,11 @@ final class InterimReconciler implements AutoCloseable {
             Supplier<@Nullable Lease> leaseReader,
             String identity,
             Supplier<EndpointSync> endpointSyncFactory,
-            BooleanSupplier areHolderRoutingCachesCurrent) {
+            BooleanSupplier areCachesForRoutingCurrent) {
         this.leaseReader = leaseReader;
         this.leaderLiveness = new LeaderLiveness(identity);
         this.endpointSyncFactory = endpointSyncFactory;
-        this.areHolderRoutingCachesCurrent = areHolderRoutingCachesCurrent;
+        this.areCachesForRoutingCurrent = areCachesForRoutingCurrent;
     }
 
     /**
@@ -108,7 +108,7 @@ final class InterimReconciler implements AutoCloseable {
         long began = System.nanoTime();
         while (!closed && System.nanoTime() - began < duration.toNanos()) {
             // Back off after a failure, so that a failing API server does not get the same requests ten times a second.
-            boolean hasFailed = areHolderRoutingCachesCurrent.getAsBoolean() && !running.syncEndpoints();
+            boolean hasFailed = areCachesForRoutingCurrent.getAsBoolean() && !running.syncEndpoints();
             Thread.sleep(hasFailed ? LEASE_POLL_INTERVAL : ENDPOINT_SYNC_INTERVAL);
         }
     }

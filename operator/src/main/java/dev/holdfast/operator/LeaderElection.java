@@ -61,7 +61,7 @@ final class LeaderElection implements AutoCloseable {
      */
     private static final Duration RESIGN_BACKOFF = RETRY_PERIOD.multipliedBy(3);
 
-    private static final Duration STANDBY_POLL_INTERVAL = Duration.ofMillis(500);
+    private static final Duration STANDBY_REPLICA_POLL_INTERVAL = Duration.ofMillis(500);
     private static final Duration CACHE_POLL_INTERVAL = Duration.ofMillis(20);
 
     /**
@@ -296,8 +296,8 @@ final class LeaderElection implements AutoCloseable {
         wasEtcdRestored = false;
         try (ReconcileLoops loops = reconcileLoopsFactory.apply(client);
                 InterimReconciler interimReconciler = new InterimReconciler(
-                        this::readLease, identity, loops::newEndpointSync, loops::areHolderRoutingCachesCurrent);
-                Poller standby = new Poller("standby-watch", STANDBY_POLL_INTERVAL, () -> {
+                        this::readLease, identity, loops::newEndpointSync, loops::areCachesForRoutingCurrent);
+                Poller standby = new Poller("standby-watch", STANDBY_REPLICA_POLL_INTERVAL, () -> {
                     loops.watchTracker.logStaleWatches();
                     if (!won.get()) {
                         loops.timeQuarantinesIfLeaderMayBeDown(interimReconciler.mayLeaderBeDown());
@@ -333,7 +333,7 @@ final class LeaderElection implements AutoCloseable {
                     log.atInfo().addKeyValue("identity", identity).log("this replica reconciles");
                 }
                 if (leading) {
-                    if (!loops.areHolderRoutingCachesCurrent() && !awaitCachesCaughtUp(loops, lost)) {
+                    if (!loops.areCachesForRoutingCurrent() && !awaitCachesCaughtUp(loops, lost)) {
                         return false;
                     }
                     loops.startLeaderPollers();

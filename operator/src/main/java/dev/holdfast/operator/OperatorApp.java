@@ -82,7 +82,7 @@ final class OperatorApp implements AutoCloseable {
         this.certificate = createServingCertificate(served -> webhook.setCertificate(served.chain(), served.key()));
         this.leaderElection = new LeaderElection(
                 client, config.namespace(), config.podName() + '_' + UUID.randomUUID(), this::createLoops);
-        metrics.registerWallClockQuarantineEndCounter(redisClient);
+        metrics.registerCounterOfQuarantinesEndedByWallClock(redisClient);
         metrics.registerLeaderGauge(leaderElection::isLeading);
         metrics.registerReconcileLoopGauges(() -> currentReconcileLoops, leaderElection::isLeading);
         this.healthServer = LimitedHttpServer.forProbes(vertx, this::serveProbesAndMetrics);

@@ -57,7 +57,7 @@ final class OperatorMetrics {
      * wall clocks kept the fencing tokens in order. It has no labels, so that its series exists before the first
      * increment, which Prometheus would otherwise miss.
      */
-    void registerWallClockQuarantineEndCounter(NodeClient nodes) {
+    void registerCounterOfQuarantinesEndedByWallClock(NodeClient nodes) {
         FunctionCounter.builder("holdfast.operator.clock.recoveries", nodes, NodeClient::wallClockQuarantineEndCount)
                 .description("How often this replica ended a quarantine while too few other Redis nodes could be read")
                 .register(registry);

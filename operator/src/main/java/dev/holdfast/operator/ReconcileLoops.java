@@ -60,7 +60,7 @@ final class ReconcileLoops implements AutoCloseable {
     private static final Duration CACHE_POLL_INTERVAL = Duration.ofMillis(100);
 
     final ReconcileThreads reconcileThreads =
-            new ReconcileThreads(MAX_CONCURRENT_RECONCILIATIONS, this::awaitHolderRoutingCaches);
+            new ReconcileThreads(MAX_CONCURRENT_RECONCILIATIONS, this::awaitCachesForRouting);
     final WatchTracker watchTracker = new WatchTracker(System::nanoTime);
     final NamespaceNodeSets namespaceNodeSets;
     final LockReconciler lockReconciler;
@@ -248,20 +248,20 @@ final class ReconcileLoops implements AutoCloseable {
      * pointing at the lock holders, and does not act on the cached state of pods.
      */
     boolean areAllCachesCurrent() {
-        return areHolderRoutingCachesCurrent() && watchTracker.areCurrent();
+        return areCachesForRoutingCurrent() && watchTracker.areCurrent();
     }
 
     /**
      * Whether the caches that are needed to point Services at the lock holders are up to date. If not, the replica
      * writes nothing.
      */
-    boolean areHolderRoutingCachesCurrent() {
+    boolean areCachesForRoutingCurrent() {
         return areCachesFilled && !isClosed.get() && watchTracker.areHolderRoutingWatchesCurrent();
     }
 
-    private boolean awaitHolderRoutingCaches() {
+    private boolean awaitCachesForRouting() {
         try {
-            while (!isClosed.get() && !areHolderRoutingCachesCurrent()) {
+            while (!isClosed.get() && !areCachesForRoutingCurrent()) {
                 Thread.sleep(CACHE_POLL_INTERVAL);
             }
             return !isClosed.get();

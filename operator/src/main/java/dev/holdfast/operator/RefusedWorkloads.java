@@ -43,7 +43,7 @@ final class RefusedWorkloads {
      * The next poll is delayed by this multiple of the last poll's duration. The API server reads all Events from etcd
      * to filter them, which is expensive in a large cluster.
      */
-    private static final int BACKOFF_TO_POLL_DURATION_RATIO = 50;
+    private static final int POLL_DELAY_AS_MULTIPLE_OF_POLL_DURATION = 50;
 
     private static final Duration MAX_BACKOFF = Duration.ofMinutes(4);
 
@@ -63,7 +63,7 @@ final class RefusedWorkloads {
      * the workload names no locks, because the webhook and the policies also reject pods with a misspelled Holdfast
      * label.
      */
-    private static final Pattern HOLDFAST_REFUSAL_PATTERN =
+    private static final Pattern REJECTED_BY_HOLDFAST_PATTERN =
             Pattern.compile("webhook \"[\\w.-]*holdfast\\.dev\"|ValidatingAdmissionPolicy 'holdfast-");
 
     /** The fields that are kept of a {@code FailedCreate} Event. Kind, name and uid identify the workload. */
@@ -117,7 +117,7 @@ final class RefusedWorkloads {
         } finally {
             lastRefusedWorkloads = found;
             long end = nanoClock.getAsLong();
-            nextPollNanos = end + Math.min((end - start) * BACKOFF_TO_POLL_DURATION_RATIO, MAX_BACKOFF.toNanos());
+            nextPollNanos = end + Math.min((end - start) * POLL_DELAY_AS_MULTIPLE_OF_POLL_DURATION, MAX_BACKOFF.toNanos());
         }
     }
 
@@ -173,7 +173,7 @@ final class RefusedWorkloads {
                 involved.getName(),
                 involved.getUid(),
                 event.getLastTimestamp(),
-                HOLDFAST_REFUSAL_PATTERN
+                REJECTED_BY_HOLDFAST_PATTERN
                         .matcher(Objects.toString(event.getMessage(), ""))
                         .find()));
     }

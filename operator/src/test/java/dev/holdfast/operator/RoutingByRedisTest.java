@@ -135,7 +135,7 @@ class RoutingByRedisTest {
         Redlock silent = engine("web-2");
         Lease unreported = acquire(silent, WEB);
         await().atMost(AWAIT_TIMEOUT)
-                .until(() -> leader.areHolderRoutingCachesCurrent() && !leader.areAllCachesCurrent());
+                .until(() -> leader.areCachesForRoutingCurrent() && !leader.areAllCachesCurrent());
 
         awaitTraffic(2);
         assertThat(StaleClaimsTest.unreachableFor(silent)).isEmpty();

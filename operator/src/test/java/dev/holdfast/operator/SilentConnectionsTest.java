@@ -130,11 +130,11 @@ class SilentConnectionsTest {
                     .until(loops.reconcileLoops::areAllCachesCurrent);
 
             proxy.blackholeOpenConnections();
-            await().atMost(AWAIT_TIMEOUT).until(() -> !loops.reconcileLoops.areHolderRoutingCachesCurrent());
+            await().atMost(AWAIT_TIMEOUT).until(() -> !loops.reconcileLoops.areCachesForRoutingCurrent());
             assertThat(loops.reconcileLoops.areAllCachesCurrent()).isFalse();
             List<Boolean> couldRoute = new CopyOnWriteArrayList<>();
             loops.reconcileLoops.reconcileThreads.executor.execute(
-                    () -> couldRoute.add(loops.reconcileLoops.areHolderRoutingCachesCurrent()));
+                    () -> couldRoute.add(loops.reconcileLoops.areCachesForRoutingCurrent()));
 
             await().atMost(TIMEOUT).until(() -> !couldRoute.isEmpty());
             assertThat(couldRoute).containsExactly(true);
