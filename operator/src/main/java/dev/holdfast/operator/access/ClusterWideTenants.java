@@ -70,7 +70,7 @@ record ClusterWideTenants(
     @Override
     public Optional<CapacityCondition> capacityCondition() {
         return Optional.of(namespaceNodeSets
-                .monitorLoadAndGetShortage(requestReconcile)
+                .monitorRedisLoadAndGetCapacityCondition(requestReconcile)
                 .orElseGet(() -> CapacityCondition.forPodCount(
                         namespaceNodeSets.maxConnectionsPerNode(), set.getSpec().pods())));
     }

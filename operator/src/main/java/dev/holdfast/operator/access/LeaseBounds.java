@@ -17,13 +17,13 @@ import java.util.TreeMap;
  * never safe to revert to older ones.
  *
  * @param boundsBySetUid the lease bound of each logical set, by its uid
- * @param lastWallClockQuarantineEndAt when the operator last let Redis nodes leave quarantine early by relying on wall clocks
+ * @param quarantineLastEndedByWallClockAt when the operator last let Redis nodes leave quarantine early by relying on wall clocks
  */
-record LeaseBounds(Map<String, LeaseBound> boundsBySetUid, Optional<Instant> lastWallClockQuarantineEndAt) {
+record LeaseBounds(Map<String, LeaseBound> boundsBySetUid, Optional<Instant> quarantineLastEndedByWallClockAt) {
 
     static final LeaseBounds NONE = new LeaseBounds(Map.of(), Optional.empty());
 
-    private static final String WALL_CLOCK_QUARANTINE_END_LINE_KEY = "clock";
+    private static final String KEY_FOR_QUARANTINE_ENDED_BY_WALL_CLOCK = "clock";
 
     LeaseBounds {
         boundsBySetUid = Map.copyOf(boundsBySetUid);
@@ -53,10 +53,10 @@ record LeaseBounds(Map<String, LeaseBound> boundsBySetUid, Optional<Instant> las
      * Returns a copy with a lease bound of zero for each of these new logical sets. No lock has been configured on them
      * yet, so they can have no leases.
      */
-    LeaseBounds withZeroBoundsFor(List<String> uids) {
+    LeaseBounds withZeroLeaseBoundsForNewSets(List<String> uids) {
         Map<String, LeaseBound> changed = new HashMap<>(boundsBySetUid);
         uids.forEach(uid -> changed.putIfAbsent(uid, new LeaseBound(Duration.ZERO, Optional.empty())));
-        return new LeaseBounds(changed, lastWallClockQuarantineEndAt);
+        return new LeaseBounds(changed, quarantineLastEndedByWallClockAt);
     }
 
     /**
@@ -68,7 +68,7 @@ record LeaseBounds(Map<String, LeaseBound> boundsBySetUid, Optional<Instant> las
         Map<String, LeaseBound> changed = new HashMap<>(boundsBySetUid);
         requiredBoundsBySetUid.forEach((uid, duration) -> changed.computeIfPresent(
                 uid, (_, bound) -> duration.compareTo(maxLeaseDuration) < 0 ? bound.atLeast(duration) : null));
-        return new LeaseBounds(changed, lastWallClockQuarantineEndAt);
+        return new LeaseBounds(changed, quarantineLastEndedByWallClockAt);
     }
 
     /**
@@ -78,7 +78,7 @@ record LeaseBounds(Map<String, LeaseBound> boundsBySetUid, Optional<Instant> las
      */
     String serialize(String header) {
         List<String> lines = new ArrayList<>(List.of(header));
-        lastWallClockQuarantineEndAt.ifPresent(at -> lines.add(WALL_CLOCK_QUARANTINE_END_LINE_KEY + ' ' + at));
+        quarantineLastEndedByWallClockAt.ifPresent(at -> lines.add(KEY_FOR_QUARANTINE_ENDED_BY_WALL_CLOCK + ' ' + at));
         new TreeMap<>(boundsBySetUid)
                 .forEach((uid, bound) -> lines.add(uid
                         + ' '
@@ -92,14 +92,14 @@ record LeaseBounds(Map<String, LeaseBound> boundsBySetUid, Optional<Instant> las
      */
     static LeaseBounds parse(String text, String header) {
         Map<String, LeaseBound> bounds = new HashMap<>();
-        Optional<Instant> lastWallClockQuarantineEndAt = Optional.empty();
+        Optional<Instant> quarantineLastEndedByWallClockAt = Optional.empty();
         try {
             for (String line : text.lines().skip(1).toList()) {
                 String[] words = line.split(" ", -1);
                 if (words.length < 2) {
                     return NONE;
-                } else if (words[0].equals(WALL_CLOCK_QUARANTINE_END_LINE_KEY)) {
-                    lastWallClockQuarantineEndAt = Optional.of(Instant.parse(words[1]));
+                } else if (words[0].equals(KEY_FOR_QUARANTINE_ENDED_BY_WALL_CLOCK)) {
+                    quarantineLastEndedByWallClockAt = Optional.of(Instant.parse(words[1]));
                 } else {
                     Optional<Instant> until =
                             words.length > 2 ? Optional.of(Instant.parse(words[2])) : Optional.empty();
@@ -109,7 +109,7 @@ record LeaseBounds(Map<String, LeaseBound> boundsBySetUid, Optional<Instant> las
         } catch (DateTimeException _) {
             return NONE;
         }
-        LeaseBounds read = new LeaseBounds(bounds, lastWallClockQuarantineEndAt);
+        LeaseBounds read = new LeaseBounds(bounds, quarantineLastEndedByWallClockAt);
         return read.serialize(header).equals(text) ? read : NONE;
     }
 }

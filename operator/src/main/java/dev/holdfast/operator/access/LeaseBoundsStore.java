@@ -54,7 +54,7 @@ final class LeaseBoundsStore {
      * copied unchanged, so that they keep their field manager. They are dropped if the Secret would be too large,
      * because the Redis users take precedence.
      */
-    static Secret carryOverBounds(Optional<Secret> previousSecret, Secret desiredSecret) {
+    static Secret copyLeaseBoundsFromPreviousSecret(Optional<Secret> previousSecret, Secret desiredSecret) {
         previousSecret
                 .map(secret -> secret.getData().get(DATA_KEY))
                 .ifPresent(bounds -> desiredSecret.getData().put(DATA_KEY, bounds));

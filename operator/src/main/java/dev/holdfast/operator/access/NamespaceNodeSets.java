@@ -55,7 +55,7 @@ public final class NamespaceNodeSets {
      * How long a rolling update waits for a restarted Redis node to rejoin the quorum of one namespace's logical set. A
      * namespace can corrupt its own keys, and that must not block the update forever.
      */
-    private static final Duration ROLLING_UPDATE_QUORUM_REJOIN_TIMEOUT = Duration.ofMinutes(15);
+    private static final Duration MAX_WAIT_FOR_RESTARTED_NODE_TO_REJOIN_QUORUM = Duration.ofMinutes(15);
 
     private static final Duration FIRST_SNAPSHOT_TIMEOUT = Duration.ofSeconds(10);
 
@@ -313,7 +313,7 @@ public final class NamespaceNodeSets {
         NodeFiles files = secrets.reconcileUsers(
                 set,
                 record -> record.withUsersAndFunctions(
-                        change.apply(record.users()), withCurrentRedisFunctionsAdded(record.functionsFileBase64())),
+                        change.apply(record.users()), addRedisFunctionsOfThisVersion(record.functionsFileBase64())),
                 new ApplyErrors()); // Discarded: one namespace may reject its Secret forever.
         RedisSnapshot before = latestSnapshot;
         // The cached status may not show yet that the bootstrap is complete, so also trust the previous snapshot of the
@@ -333,7 +333,7 @@ public final class NamespaceNodeSets {
      * Adds this version's Redis functions to a Base64-encoded functions file. Those of older versions stay, because
      * running sidecars call them.
      */
-    private static String withCurrentRedisFunctionsAdded(String functionsFileBase64) {
+    private static String addRedisFunctionsOfThisVersion(String functionsFileBase64) {
         return Base64.getEncoder()
                 .encodeToString(Functions.file(Base64.getDecoder().decode(functionsFileBase64)));
     }
@@ -443,7 +443,7 @@ public final class NamespaceNodeSets {
             missing.forEach(uid -> nodeNonVotingSinceNanosBySetUid.putIfAbsent(uid, now));
             Set<String> awaited = new HashSet<>(missing);
             awaited.removeIf(uid -> now - nodeNonVotingSinceNanosBySetUid.getOrDefault(uid, now)
-                    >= ROLLING_UPDATE_QUORUM_REJOIN_TIMEOUT.toNanos());
+                    >= MAX_WAIT_FOR_RESTARTED_NODE_TO_REJOIN_QUORUM.toNanos());
             return redisSnapshot.votes.markQuarantinedUnlessVotingOnSets(
                     seen, node -> ready.contains(node) ? Set.of() : awaited);
         });
@@ -485,7 +485,7 @@ public final class NamespaceNodeSets {
      * Starts or updates the load monitoring of the Redis nodes. Returns their current shortage of memory or
      * connections, if any, and runs {@code onChange} whenever that changes.
      */
-    Optional<CapacityCondition> monitorLoadAndGetShortage(Runnable onChange) {
+    Optional<CapacityCondition> monitorRedisLoadAndGetCapacityCondition(Runnable onChange) {
         RedisSnapshot redisSnapshot = Objects.requireNonNull(latestSnapshot);
         SharedNodes shared =
                 redisClient.withAdminAccess(redisSnapshot.set, redisSnapshot.files.credentials(), Function.identity());

@@ -148,7 +148,7 @@ final class NodeSetSecrets {
         setsWithUnsyncedUsers.add(uid); // Mark it before the write, whose response may be lost.
         store.write(
                 nodeFilesSecret,
-                LeaseBoundsStore.carryOverBounds(nodeFilesSecret, withOwner(set, files.toSecret(set))));
+                LeaseBoundsStore.copyLeaseBoundsFromPreviousSecret(nodeFilesSecret, withNodeSetAsOwner(set, files.toSecret(set))));
         lastFilesBySetUid.put(uid, files);
         // Write the backup copy of the nodes' Secret before any sidecar learns of a new user. Errors are only logged,
         // because a quota that rejects the copy must not stop the set's reconciliation.
@@ -157,7 +157,7 @@ final class NodeSetSecrets {
                         "Secret",
                         () -> store.write(
                                 backup,
-                                withOwner(
+                                withNodeSetAsOwner(
                                         set,
                                         files.toSecret(set)
                                                 .edit()
@@ -351,7 +351,7 @@ final class NodeSetSecrets {
         Secret wanted = namespaceOf(sidecarPassword.user())
                 .map(namespace -> withoutInstanceLabel(sidecarPassword.desiredSecret(
                         names.setName(), namespace, PodContract.CLUSTER_CREDENTIALS, authorities)))
-                .orElseGet(() -> withOwner(
+                .orElseGet(() -> withNodeSetAsOwner(
                         set,
                         sidecarPassword.desiredSecret(
                                 names.setName(), names.namespace(), names.credentialsSecretName(), authorities)));
@@ -369,7 +369,7 @@ final class NodeSetSecrets {
                 : Optional.empty();
     }
 
-    private static Secret withOwner(RedisNodeSet set, Secret secret) {
+    private static Secret withNodeSetAsOwner(RedisNodeSet set, Secret secret) {
         secret.addOwnerReference(set);
         return secret;
     }

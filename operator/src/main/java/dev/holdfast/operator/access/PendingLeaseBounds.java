@@ -55,7 +55,7 @@ final class PendingLeaseBounds {
      *
      * @param namespacesBySetUid the names of the namespaces, by the uids of their logical sets
      */
-    LeaseBounds computeNextBounds(
+    LeaseBounds computeUpdatedLeaseBounds(
             LeaseBounds before,
             Map<String, String> namespacesBySetUid,
             List<Secret> cachedSecrets,
@@ -80,7 +80,7 @@ final class PendingLeaseBounds {
                 after.put(uid, bound);
             }
         });
-        return new LeaseBounds(after, before.lastWallClockQuarantineEndAt());
+        return new LeaseBounds(after, before.quarantineLastEndedByWallClockAt());
     }
 
     private LeaseBound newPendingBound() {

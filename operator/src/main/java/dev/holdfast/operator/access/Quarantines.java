@@ -57,7 +57,7 @@ public final class Quarantines {
     private final Semaphore leaseBoundReadPermits = new Semaphore(4);
 
     /** Lease bounds that must be raised, by set uid. The first thread that writes raises all of them in one batch. */
-    private final Map<String, Duration> queuedBoundIncreasesBySetUid = new ConcurrentHashMap<>();
+    private final Map<String, Duration> leaseBoundsToRaiseBySetUid = new ConcurrentHashMap<>();
 
     private volatile LeaseBounds lastKnownLeaseBounds = LeaseBounds.NONE;
     private volatile boolean hasSyncedLeaseBoundsVersionWithRedis;
@@ -84,7 +84,7 @@ public final class Quarantines {
 
     /** Stores a lease bound of zero for new logical sets. Call it before their uids are published anywhere. */
     void initializeLeaseBounds(RedisNodeSet set, List<String> uids) {
-        lastKnownLeaseBounds = leaseBoundsStore.update(set, before -> before.withZeroBoundsFor(uids));
+        lastKnownLeaseBounds = leaseBoundsStore.update(set, before -> before.withZeroLeaseBoundsForNewSets(uids));
     }
 
     /**
@@ -98,14 +98,14 @@ public final class Quarantines {
         boolean isLeaseBoundTooLow =
                 !bounds.raisedTo(Map.of(uid, needed), maxLeaseDuration(set)).equals(bounds);
         if (isLeaseBoundTooLow) {
-            queuedBoundIncreasesBySetUid.merge(uid, needed, (one, other) -> Collections.max(List.of(one, other)));
+            leaseBoundsToRaiseBySetUid.merge(uid, needed, (one, other) -> Collections.max(List.of(one, other)));
         }
         return isLeaseBoundTooLow;
     }
 
     void raiseLeaseBound(RedisNodeSet set, String uid, PublishedLockFiles files) {
-        Map<String, Duration> others = Map.copyOf(queuedBoundIncreasesBySetUid);
-        others.forEach(queuedBoundIncreasesBySetUid::remove);
+        Map<String, Duration> others = Map.copyOf(leaseBoundsToRaiseBySetUid);
+        others.forEach(leaseBoundsToRaiseBySetUid::remove);
         Map<String, Duration> own = Map.of(uid, files.requiredQuarantine(uid, maxLeaseDuration(set)));
         lastKnownLeaseBounds = leaseBoundsStore.update(
                 set, before -> before.raisedTo(others, maxLeaseDuration(set)).raisedTo(own, maxLeaseDuration(set)));
@@ -138,7 +138,7 @@ public final class Quarantines {
         try {
             lastKnownLeaseBounds = leaseBoundsStore.update(
                     set,
-                    before -> pendingLeaseBounds.computeNextBounds(
+                    before -> pendingLeaseBounds.computeUpdatedLeaseBounds(
                             before, namespacesBySetUid, cachedSecrets, maxLeaseDuration(set)));
         } catch (KubernetesClientException e) {
             lastKnownLeaseBounds = LeaseBounds.NONE;

@@ -55,7 +55,7 @@ final class WallClockRecoveryPolicy {
                     || now - lastDecision.decidedAtNanos
                             >= Math.min(minTimeSinceDataLoss.toNanos(), maxLeaseDuration.toNanos())) {
                 boolean isAllowed =
-                        doClocksAgree(clockOffsets.get()) && tryStoreWallClockQuarantineEndTime(set, maxLeaseDuration);
+                        doClocksAgree(clockOffsets.get()) && tryRecordThatQuarantineEndsEarly(set, maxLeaseDuration);
                 lastDecision = new Decision(nanoClock.getAsLong(), isAllowed);
             }
             return lastDecision.isAllowed;
@@ -90,15 +90,15 @@ final class WallClockRecoveryPolicy {
      * quarantine, so that other replicas know of it. Returns false if the previous one was less than
      * {@code maxLeaseDuration} ago, or if the time could not be stored.
      */
-    private boolean tryStoreWallClockQuarantineEndTime(RedisNodeSet set, Duration maxLeaseDuration) {
+    private boolean tryRecordThatQuarantineEndsEarly(RedisNodeSet set, Duration maxLeaseDuration) {
         Instant now = wallClock.instant();
         AtomicBoolean isDue = new AtomicBoolean();
         LeaseBounds stored = store.update(set, before -> {
-            isDue.set(before.lastWallClockQuarantineEndAt()
+            isDue.set(before.quarantineLastEndedByWallClockAt()
                     .filter(last -> now.isBefore(last.plus(maxLeaseDuration)))
                     .isEmpty());
             return isDue.get() ? new LeaseBounds(before.boundsBySetUid(), Optional.of(now)) : before;
         });
-        return isDue.get() && stored.lastWallClockQuarantineEndAt().isPresent();
+        return isDue.get() && stored.quarantineLastEndedByWallClockAt().isPresent();
     }
 }
