@@ -32,7 +32,7 @@ public record AdoptionPermission(
         Stream<String> nodes =
                 IntStream.range(0, NodeSetNames.addresses(set).size()).mapToObj(names::nodeName);
         Stream<String> others = Stream.of(
-                names.budgetAndNetworkPolicyName(),
+                names.disruptionBudgetAndNetworkPolicyName(),
                 names.nodeFilesSecretName(),
                 names.backupSecretName(),
                 names.credentialsSecretName(),

@@ -51,7 +51,7 @@ public final class ManagedResources<R extends HasMetadata, P extends HasMetadata
     /** Capacity of the cache of last applied states. An evicted object is applied once more, which is harmless. */
     private static final int MAX_LAST_APPLIED_ENTRIES = 2048;
 
-    private final BiPredicate<P, R> isDeletableByThisVersion;
+    private final BiPredicate<P, R> isDeletableByThisOperatorVersion;
     private final BiConsumer<P, R> creationValidator;
 
     /** The last applied state of each object that is too large to compare, by uid. The oldest entry is first. */
@@ -80,10 +80,10 @@ public final class ManagedResources<R extends HasMetadata, P extends HasMetadata
     /**
      * Creates a manager that also deletes objects that are no longer desired.
      *
-     * @param isDeletableByThisVersion whether this version of the operator creates such an object, and so may delete it
+     * @param isDeletableByThisOperatorVersion whether this version of the operator creates such an object, and so may delete it
      */
-    public ManagedResources(Class<R> kind, BiPredicate<P, R> isDeletableByThisVersion) {
-        this(kind, isDeletableByThisVersion, (_, _) -> {});
+    public ManagedResources(Class<R> kind, BiPredicate<P, R> isDeletableByThisOperatorVersion) {
+        this(kind, isDeletableByThisOperatorVersion, (_, _) -> {});
     }
 
     /**
@@ -92,9 +92,9 @@ public final class ManagedResources<R extends HasMetadata, P extends HasMetadata
      * @param creationValidator throws an {@link IllegalArgumentException} if the object must not be created
      */
     public ManagedResources(
-            Class<R> kind, BiPredicate<P, R> isDeletableByThisVersion, BiConsumer<P, R> creationValidator) {
+            Class<R> kind, BiPredicate<P, R> isDeletableByThisOperatorVersion, BiConsumer<P, R> creationValidator) {
         super(kind, kind.getSimpleName());
-        this.isDeletableByThisVersion = isDeletableByThisVersion;
+        this.isDeletableByThisOperatorVersion = isDeletableByThisOperatorVersion;
         this.creationValidator = creationValidator;
         configureWith(new KubernetesDependentResourceConfigBuilder<R>()
                 // Never take over an object that the operator did not create.
@@ -104,7 +104,7 @@ public final class ManagedResources<R extends HasMetadata, P extends HasMetadata
 
     /**
      * Creates and updates these objects, and deletes the owner's other objects of this kind if {@link
-     * #isDeletableByThisVersion} allows it.
+     * #isDeletableByThisOperatorVersion} allows it.
      */
     public void apply(P owner, List<R> desired, Context<P> context) {
         desired.forEach(Labels::excludeFromBackups);
@@ -233,7 +233,7 @@ public final class ManagedResources<R extends HasMetadata, P extends HasMetadata
 
     private boolean isManaged(P owner, R actual, @Nullable R desired) {
         if (desired == null) {
-            return isDeletableByThisVersion.test(owner, actual);
+            return isDeletableByThisOperatorVersion.test(owner, actual);
         }
         // Do not adopt an ownerless object while the lock or node set that would own it is being deleted, because the
         // garbage collector then orphans objects on purpose.

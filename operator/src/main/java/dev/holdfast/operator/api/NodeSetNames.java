@@ -83,7 +83,7 @@ public record NodeSetNames(String setName, String namespace) {
     }
 
     /** Returns the name of the objects that cover all Redis nodes: the PodDisruptionBudget and the NetworkPolicy. */
-    public String budgetAndNetworkPolicyName() {
+    public String disruptionBudgetAndNetworkPolicyName() {
         return "holdfast-" + setName;
     }
 

@@ -67,6 +67,6 @@ public final class NodeDependentResources {
     }
 
     private static boolean isBudgetOf(RedisNodeSet set, PodDisruptionBudget budget) {
-        return budget.getMetadata().getName().equals(NodeSetNames.of(set).budgetAndNetworkPolicyName());
+        return budget.getMetadata().getName().equals(NodeSetNames.of(set).disruptionBudgetAndNetworkPolicyName());
     }
 }

@@ -169,7 +169,7 @@ public final class NodeSetResources {
         }
         Map<String, String> labels = Labels.ofNodeSet(names.setName());
         PodDisruptionBudget budget = new PodDisruptionBudgetBuilder(DISRUPTION_BUDGET_TEMPLATE)
-                .withMetadata(metadata(names.budgetAndNetworkPolicyName(), labels))
+                .withMetadata(metadata(names.disruptionBudgetAndNetworkPolicyName(), labels))
                 .build();
         budget.getSpec().setSelector(selector(labels));
         return List.of(budget);
@@ -187,7 +187,7 @@ public final class NodeSetResources {
             String operatorNamespace, boolean allowsAllNamespaces, List<String> operatorCidrs) {
         Map<String, String> labels = Labels.ofNodeSet(names.setName());
         NetworkPolicy policy = new NetworkPolicyBuilder(NETWORK_POLICY_TEMPLATE)
-                .withMetadata(metadata(names.budgetAndNetworkPolicyName(), labels))
+                .withMetadata(metadata(names.disruptionBudgetAndNetworkPolicyName(), labels))
                 .build();
         policy.getSpec().setPodSelector(selector(labels));
         List<NetworkPolicyPeer> peers = policy.getSpec().getIngress().getFirst().getFrom();
