@@ -172,7 +172,7 @@ final class ClaimTracker {
      * #MIN_TIME_TO_KEEP_TRAFFIC_AFTER_RENEWAL}), so that those pods lose their traffic. Returns whether it forgot any,
      * in which case the lock must be reconciled again.
      */
-    synchronized boolean forgetOldRenewalsOfUnreportedLeases(long now) {
+    synchronized boolean expireUnreportedLeasesWithoutRecentRenewal(long now) {
         return lastRenewalSeenNanosByPod
                 .values()
                 .removeIf(at ->
@@ -274,7 +274,7 @@ final class ClaimTracker {
     private Map<String, Long> findUnreportedLeases(
             ReportSnapshot reportsBeforeRead, LockEntriesSnapshot.LockSlots slotsOnRedis) {
         Map<String, String> podsByHolder = new HashMap<>();
-        reportsBeforeRead.reportsByPod.keySet().forEach(pod -> podsByHolder.put(nodeSet.holderName(pod), pod));
+        reportsBeforeRead.reportsByPod.keySet().forEach(pod -> podsByHolder.put(nodeSet.holderNameOnRedis(pod), pod));
         Map<String, Long> unreported = new HashMap<>();
         for (int slot = 0; slot < reportsBeforeRead.slotCount; slot++) {
             Optional<LockEntriesSnapshot.StoredLease> lease = slotsOnRedis.lease(slot);

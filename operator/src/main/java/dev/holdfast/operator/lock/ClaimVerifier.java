@@ -103,7 +103,7 @@ final class ClaimVerifier extends SimpleInboundEventSource<DistributedLock> {
         if (tracker == null || !tracker.nodeSet.equals(nodeSetInUse.get())) {
             tracker = new ClaimTracker(
                     nodeSetInUse.get(),
-                    DegradedCondition.podsListedAsNotReporting(lock),
+                    DegradedCondition.podsThatStatusListsAsNotReporting(lock),
                     rest.renewingUnreportedHolders(),
                     nanoClock.getAsLong());
         }
@@ -121,7 +121,7 @@ final class ClaimVerifier extends SimpleInboundEventSource<DistributedLock> {
      * showed it as the holder.
      */
     static LockHolders applyRedisCheckResultsFromStatus(DistributedLock lock, LockHolders pods) {
-        Set<String> routed = new HashSet<>(DegradedCondition.podsListedAsNotReporting(lock));
+        Set<String> routed = new HashSet<>(DegradedCondition.podsThatStatusListsAsNotReporting(lock));
         routed.removeIf(name -> pods.pod(name)
                 .filter(pod -> pod.getMetadata().getLabels().containsKey(PodContract.holderLabel(pods.lockName())))
                 .filter(pod -> LockHolders.reportedTokens(pods.lockName(), pod).isEmpty())
@@ -134,7 +134,7 @@ final class ClaimVerifier extends SimpleInboundEventSource<DistributedLock> {
         long now = nanoClock.getAsLong();
         Map<ResourceID, List<ResourceID>> dueBySet = new HashMap<>();
         trackersByLock.forEach((lock, tracker) -> {
-            if (tracker.forgetOldRenewalsOfUnreportedLeases(now) && isRunning()) {
+            if (tracker.expireUnreportedLeasesWithoutRecentRenewal(now) && isRunning()) {
                 propagateEvent(lock);
             }
             if (tracker.isRedisReadDue(now)) {

@@ -94,7 +94,7 @@ record DegradedCondition(String reason, String message, List<String> affectedPod
      * Creates a condition for a problem of a holder. Do not change the format of the message, because released versions
      * of the plugin parse the pod and the problem from it.
      */
-    static DegradedCondition ofHolder(String reason, Pod holder, String problem) {
+    static DegradedCondition forProblemOfHolder(String reason, Pod holder, String problem) {
         String name = holder.getMetadata().getName();
         return new DegradedCondition(reason, "pod " + name + " holds the lock, but " + problem, List.of(name));
     }
@@ -139,7 +139,7 @@ record DegradedCondition(String reason, String message, List<String> affectedPod
     }
 
     /** The pods that the lock's status names with the reason {@code PodNotReporting}. */
-    static Set<String> podsListedAsNotReporting(DistributedLock lock) {
+    static Set<String> podsThatStatusListsAsNotReporting(DistributedLock lock) {
         DistributedLockStatus status = lock.getStatus();
         if (status == null) {
             return Set.of();
@@ -174,7 +174,7 @@ record DegradedCondition(String reason, String message, List<String> affectedPod
         if (reason.equals(REASON_POD_NOT_REPORTING)
                 && !affectedPods.stream()
                         .limit(ShardStatus.MAX_LISTED_PODS)
-                        .allMatch(podsListedAsNotReporting(lock)::contains)) {
+                        .allMatch(podsThatStatusListsAsNotReporting(lock)::contains)) {
             events.warning(lock, reason, lock.getMetadata().getResourceVersion(), message);
         }
     }
@@ -183,7 +183,7 @@ record DegradedCondition(String reason, String message, List<String> affectedPod
         return pods.holderPods().stream()
                 .flatMap(pod -> containerStatusesIfStartsWhenHeld(pod)
                         .flatMap(container -> describeContainerFailure(container).stream())
-                        .map(failure -> ofHolder("HolderNotRunning", pod, failure + "; repair or delete the pod")))
+                        .map(failure -> forProblemOfHolder("HolderNotRunning", pod, failure + "; repair or delete the pod")))
                 .findFirst();
     }
 
@@ -205,7 +205,7 @@ record DegradedCondition(String reason, String message, List<String> affectedPod
         return pods.holderPods().stream()
                 .filter(pod -> LockHolders.reportsNoLiveWorker(pods.lockName(), pod))
                 .findFirst()
-                .map(pod -> ofHolder(
+                .map(pod -> forProblemOfHolder(
                         "HolderWithoutWorker",
                         pod,
                         "all its workers have ended or are"

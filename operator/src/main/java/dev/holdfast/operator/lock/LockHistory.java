@@ -102,7 +102,7 @@ final class LockHistory {
     private void recordTermEnds(List<Holder> holders) {
         terms.replaceAll(term -> {
             if (term.ended() != null) {
-                return endReasons.reviseIfReleaseReported(term);
+                return endReasons.correctEndReasonIfPodReportedRelease(term);
             }
             return holders.stream().anyMatch(holder -> isTermOf(holder, term))
                     ? term

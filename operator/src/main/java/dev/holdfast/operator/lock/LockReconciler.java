@@ -183,7 +183,7 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
         LockHolders holders = ClaimVerifier.applyRedisCheckResultsFromStatus(
                 lock, LockHolders.of(lock.getMetadata().getName(), context.getSecondaryResources(Pod.class)));
         ApplyErrors errors = new ApplyErrors();
-        dependencies.resourceApplier().withdrawStaleClaims(holders, errors);
+        dependencies.resourceApplier().markStaleClaimantsAsNotHolding(holders, errors);
         if (!holders.leases().isEmpty()) {
             Routing routing = Routing.decide(
                     lock.getSpec(), holders, Set.of(), dependencies.wallClock().instant());

@@ -124,7 +124,7 @@ final class LockReconciliation {
 
     /** Runs all steps. Returns the delay until the next reconciliation, or empty to wait for an event. */
     Optional<Duration> run(ResourceCache<RedisNodeSet> nodeSetCache) {
-        Optional<Waiting> missingSharedSetReference = dependencies.nodeSetSelector.checkForMissingSharedSetReference(
+        Optional<Waiting> missingSharedSetReference = dependencies.nodeSetSelector.reasonToWaitIfSpecMustNameSharedSet(
                 lock, lockFileIfSecretHasOwner.isEmpty(), nodeSetCache);
         LockHolders earlier = LockHolders.of(name, cachedPods());
         LockLayout lockLayout = chooseNodesAndShardCount(earlier, missingSharedSetReference);
@@ -213,7 +213,7 @@ final class LockReconciliation {
                     sharedLock,
                     holders,
                     Optional.empty());
-            dependencies.resourceApplier.withdrawStaleClaims(holders, errors);
+            dependencies.resourceApplier.markStaleClaimantsAsNotHolding(holders, errors);
             routeTraffic(holders, Optional.empty(), false);
             Succession succession = dependencies.handoverRequester.plan(lock, holders, errors);
             Optional<PreferredCondition> preferred =
@@ -316,7 +316,7 @@ final class LockReconciliation {
                 crossClusterStatus.isPausedByOtherCluster(),
                 errors,
                 context);
-        dependencies.resourceApplier.withdrawStaleClaims(holders, errors);
+        dependencies.resourceApplier.markStaleClaimantsAsNotHolding(holders, errors);
     }
 
     /**

@@ -34,7 +34,7 @@ final class LockResourceApplier {
 
     private final DedicatedNodeSetCreator dedicatedNodeSetCreator;
     private final PodPatches patches;
-    private final BiConsumer<String, List<Secret>> extendRedisQuarantineForLockSecrets;
+    private final BiConsumer<String, List<Secret>> extendQuarantineToCoverLeasesInSecrets;
     private final String sidecarImage;
     private final ManagedResources<Secret, DistributedLock> secrets = new ManagedResources<>(Secret.class);
     private final ManagedResources<Service, DistributedLock> services =
@@ -44,7 +44,7 @@ final class LockResourceApplier {
                     Service.class,
                     (_, service) -> LockResources.isHolderService(service) && !Orphans.isOrphan(service));
     private final ManagedResources<EndpointSlice, DistributedLock> endpointSlices =
-            new ManagedResources<>(EndpointSlice.class, (_, slice) -> LockResources.isHolderSlice(slice));
+            new ManagedResources<>(EndpointSlice.class, (_, slice) -> LockResources.isEndpointSliceOfHolderService(slice));
     private final ManagedResources<RoleBinding, DistributedLock> roleBindings =
             new ManagedResources<>(RoleBinding.class, LockResources::isSidecarBinding);
 
@@ -56,9 +56,9 @@ final class LockResourceApplier {
     LockResourceApplier(
             DedicatedNodeSetCreator dedicatedNodeSetCreator,
             PodPatches patches,
-            BiConsumer<String, List<Secret>> extendRedisQuarantineForLockSecrets,
+            BiConsumer<String, List<Secret>> extendQuarantineToCoverLeasesInSecrets,
             String sidecarImage) {
-        this.extendRedisQuarantineForLockSecrets = extendRedisQuarantineForLockSecrets;
+        this.extendQuarantineToCoverLeasesInSecrets = extendQuarantineToCoverLeasesInSecrets;
         this.sidecarImage = sidecarImage;
         this.dedicatedNodeSetCreator = dedicatedNodeSetCreator;
         this.patches = patches;
@@ -107,7 +107,7 @@ final class LockResourceApplier {
                         && existingSecret
                                 .filter(it -> it.getData().equals(next.getData()))
                                 .isEmpty()) {
-                    extendRedisQuarantineForLockSecrets.accept(
+                    extendQuarantineToCoverLeasesInSecrets.accept(
                             ready.nodes().uid(),
                             Stream.concat(existingSecret.stream(), Stream.of(next))
                                     .toList());
@@ -138,7 +138,7 @@ final class LockResourceApplier {
     }
 
     /** Sets the lock's pod condition to false on each pod that still reports a lease that it no longer holds. */
-    void withdrawStaleClaims(LockHolders holders, ApplyErrors errors) {
+    void markStaleClaimantsAsNotHolding(LockHolders holders, ApplyErrors errors) {
         holders.staleClaimants()
                 .forEach(pod ->
                         errors.runOrThrowIfTransient("Pod", () -> patches.withdrawClaim(holders.lockName(), pod)));

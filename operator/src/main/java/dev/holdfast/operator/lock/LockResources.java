@@ -209,7 +209,7 @@ final class LockResources {
         return service + (isIpv6 ? "-holder-ipv6" : "-holder");
     }
 
-    static boolean isHolderSlice(EndpointSlice slice) {
+    static boolean isEndpointSliceOfHolderService(EndpointSlice slice) {
         String service = slice.getMetadata().getLabels().getOrDefault(SERVICE_NAME_LABEL, "");
         return slice.getMetadata()
                 .getName()

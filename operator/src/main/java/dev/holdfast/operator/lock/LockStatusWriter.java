@@ -129,7 +129,7 @@ final class LockStatusWriter {
         List<Turn> history = Objects.requireNonNullElse(before.history(), List.of());
         List<Holder> known = holders(before);
         List<Holder> holders = modeStatus.holders();
-        List<Holder> everywhere = withRemoteHolder(holders, crossClusterStatus.remoteHolder());
+        List<Holder> everywhere = withHolderFromOtherCluster(holders, crossClusterStatus.remoteHolder());
         ModeSpecificStatus.HolderChanges holderChanges = new ModeSpecificStatus.HolderChanges(
                 LockHistory.newlyAcquiredHolders(history, known, holders),
                 known.stream()
@@ -159,7 +159,7 @@ final class LockStatusWriter {
                 generation,
                 LockHistory.nextHistory(
                         history,
-                        withRemoteHolder(known, Optional.ofNullable(before.holder())),
+                        withHolderFromOtherCluster(known, Optional.ofNullable(before.holder())),
                         everywhere,
                         new TermEndReasons(lock.getSpec(), pods, wallClock.instant())),
                 modeStatus.pauseStatus().mayHavePauseMarker() ? true : null,
@@ -214,7 +214,7 @@ final class LockStatusWriter {
                 status.shards());
     }
 
-    private static List<Holder> withRemoteHolder(List<Holder> localHolders, Optional<Holder> holder) {
+    private static List<Holder> withHolderFromOtherCluster(List<Holder> localHolders, Optional<Holder> holder) {
         return Stream.concat(
                         localHolders.stream(), holder.flatMap(CrossClusterStatus::withClusterQualifiedName).stream())
                 .toList();

@@ -94,7 +94,7 @@ record NodeSetInUse(ResourceID nodeSetId, String uid, Optional<String> clusterNa
     }
 
     /** The holder name under which the Redis nodes know a pod of this cluster. */
-    String holderName(String pod) {
+    String holderNameOnRedis(String pod) {
         return clusterNameIfShared.map(name -> Sharing.holder(pod, name)).orElse(pod);
     }
 }

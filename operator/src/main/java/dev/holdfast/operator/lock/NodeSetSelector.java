@@ -122,7 +122,7 @@ final class NodeSetSelector {
      * may lack a new shared set. A shared set that is created after this list is covered too: the first report of
      * {@link ClusterLockReporter} on that set will include the lock.
      */
-    Optional<NodeSetResolution.Waiting> checkForMissingSharedSetReference(
+    Optional<NodeSetResolution.Waiting> reasonToWaitIfSpecMustNameSharedSet(
             DistributedLock lock, boolean isNewLock, ResourceCache<RedisNodeSet> nodeSetCache) {
         String namespace = lock.getMetadata().getNamespace();
         List<RedisNodeSet> sets = isNewLock

@@ -60,7 +60,7 @@ record Outage(DegradedCondition condition, Duration gracePeriod) {
                 || pods.candidateCount() == 0) {
             return Optional.empty();
         }
-        Optional<Outage> ofPrograms = detectWrappedProgramNeverReady(spec, pods);
+        Optional<Outage> ofPrograms = detectProgramUnderHoldfastRunNeverReady(spec, pods);
         if (ofPrograms.isPresent()) {
             return ofPrograms;
         }
@@ -82,7 +82,7 @@ record Outage(DegradedCondition condition, Duration gracePeriod) {
      * Detects that the program under holdfast-run becomes ready in no pod. This needs its own check, because each term
      * starts the program again, so the lock always has a holder that appears to be starting.
      */
-    private static Optional<Outage> detectWrappedProgramNeverReady(DistributedLockSpec spec, LockHolders pods) {
+    private static Optional<Outage> detectProgramUnderHoldfastRunNeverReady(DistributedLockSpec spec, LockHolders pods) {
         List<Pod> candidates =
                 pods.livePods().stream().filter(LockHolders::isCandidate).toList();
         // Require only one pod to report that it runs under holdfast-run, because a pod leaves that out of its
@@ -112,7 +112,7 @@ record Outage(DegradedCondition condition, Duration gracePeriod) {
                 ? OUTAGE_GRACE_PERIOD_FOR_STARTUP
                 : OUTAGE_GRACE_PERIOD_FOR_HAND_OVER;
         return new Outage(
-                DegradedCondition.ofHolder(
+                DegradedCondition.forProblemOfHolder(
                         REASON_HOLDER_NOT_READY,
                         heldLease.pod(),
                         "it gets no traffic, because " + whyNotReady(pods.lockName(), heldLease, whyHolderStays)),
@@ -149,7 +149,7 @@ record Outage(DegradedCondition condition, Duration gracePeriod) {
                 .filter(port ->
                         LockResources.endpointPort(port, pods.holderPods()).isEmpty())
                 .findFirst()
-                .map(port -> DegradedCondition.ofHolder(
+                .map(port -> DegradedCondition.forProblemOfHolder(
                         REASON_TARGET_PORT_MISSING,
                         pods.holderPods().getFirst(),
                         "none of its containers has a port named "
@@ -208,7 +208,7 @@ record Outage(DegradedCondition condition, Duration gracePeriod) {
                         && LockHolders.conditionMessage(pods.lockName(), pod).has(Flag.ASKING))
                 .map(pod -> pod.getMetadata().getName())
                 .min(Comparator.naturalOrder())
-                .map(waiting -> DegradedCondition.ofHolder(
+                .map(waiting -> DegradedCondition.forProblemOfHolder(
                         REASON_HOLDER_IDLE,
                         pods.holderPods().getFirst(),
                         "its application has never asked for it, while a worker waits in pod " + waiting

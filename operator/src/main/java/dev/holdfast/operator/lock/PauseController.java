@@ -56,8 +56,8 @@ final class PauseController {
     private static final Duration DEFAULT_SHARD_HAND_OVER_TIMEOUT = Duration.ofSeconds(30);
     private static final Duration POLL_INTERVAL = Duration.ofSeconds(1);
     private static final Duration IMMEDIATE_REQUEUE_DELAY = Duration.ofMillis(1);
-    private static final Duration MAX_MARKER_REFRESH_INTERVAL = Duration.ofSeconds(20);
-    private static final Duration MARKER_REMOVAL_RETRY_DELAY = Duration.ofSeconds(10);
+    private static final Duration MAX_PAUSE_MARKER_REFRESH_INTERVAL = Duration.ofSeconds(20);
+    private static final Duration PAUSE_MARKER_REMOVAL_RETRY_DELAY = Duration.ofSeconds(10);
 
     /**
      * How long the removal of the pause marker waits for the lock's preferred pods to campaign again. {@link VolumeRefresher}
@@ -85,7 +85,7 @@ final class PauseController {
     private final Map<String, PauseProgress> pausesByLockUid = new ConcurrentHashMap<>();
 
     /** The scheduled removals of pause markers, by lock uid. */
-    private final Map<String, MarkerRemoval> markerRemovalsByLockUid = new ConcurrentHashMap<>();
+    private final Map<String, MarkerRemoval> scheduledPauseMarkerRemovalsByLockUid = new ConcurrentHashMap<>();
 
     /**
      * The part of a lock's status that describes its pause.
@@ -135,7 +135,7 @@ final class PauseController {
             pausesByLockUid.remove(uid(lock));
             return Optional.empty();
         }
-        markerRemovalsByLockUid.remove(uid(lock));
+        scheduledPauseMarkerRemovalsByLockUid.remove(uid(lock));
         if (!statusRecordsPauseMarker(lock) || set.isEmpty() || !(nodes instanceof NodeSetResolution.Ready ready)) {
             return Optional.empty();
         }
@@ -250,7 +250,7 @@ final class PauseController {
                             SuspendedCondition.of(nodes, observedPause, pods, SuspendedCondition.isConfirmed(lock))),
                     true);
         }
-        MarkerRemoval markerRemoval = markerRemovalsByLockUid.get(uid(lock));
+        MarkerRemoval markerRemoval = scheduledPauseMarkerRemovalsByLockUid.get(uid(lock));
         return new PauseStatus(
                 Optional.empty(),
                 isPaused
@@ -261,7 +261,7 @@ final class PauseController {
     /** The delay until the next reconciliation of a paused lock. */
     static Duration requeueDelay(NodeSetResolution nodes, Optional<PauseState> observedPause, LockHolders pods) {
         if (!(nodes instanceof NodeSetResolution.Ready ready)) {
-            return MAX_MARKER_REFRESH_INTERVAL;
+            return MAX_PAUSE_MARKER_REFRESH_INTERVAL;
         }
         if (observedPause.isEmpty()) {
             return LockStatusWriter.CACHE_SYNC_DELAY;
@@ -269,7 +269,7 @@ final class PauseController {
         // A restarted Redis node has lost the pause marker, so set it again before the node leaves quarantine. The
         // quarantine lasts longer than maxLeaseDuration.
         Duration refreshInterval =
-                Collections.min(List.of(ready.nodes().maxLeaseDuration().dividedBy(3), MAX_MARKER_REFRESH_INTERVAL));
+                Collections.min(List.of(ready.nodes().maxLeaseDuration().dividedBy(3), MAX_PAUSE_MARKER_REFRESH_INTERVAL));
         if (observedPause.get().isPaused()) {
             return refreshInterval;
         }
@@ -301,12 +301,12 @@ final class PauseController {
         if ((!statusRecordsPauseMarker(lock) && !mayHaveStrayMarker)
                 || set.isEmpty()
                 || !(nodes instanceof NodeSetResolution.Ready ready)) {
-            markerRemovalsByLockUid.remove(uid(lock));
+            scheduledPauseMarkerRemovalsByLockUid.remove(uid(lock));
             return Optional.empty();
         }
         long now = nanoClock.getAsLong();
-        markerRemovalsByLockUid.values().removeIf(other -> now - other.dueAtNanos > IDLE_STATE_TTL.toNanos());
-        long dueAtNanos = markerRemovalsByLockUid.computeIfAbsent(
+        scheduledPauseMarkerRemovalsByLockUid.values().removeIf(other -> now - other.dueAtNanos > IDLE_STATE_TTL.toNanos());
+        long dueAtNanos = scheduledPauseMarkerRemovalsByLockUid.computeIfAbsent(
                         uid(lock),
                         _ -> new MarkerRemoval(
                                 statusRecordsPauseMarker(lock)
@@ -321,12 +321,12 @@ final class PauseController {
             return Optional.of(POLL_INTERVAL);
         }
         boolean isConfirmedByAllNodes = lockAdmin.resume(set.get(), ready.nodes(), pods.lockName());
-        markerRemovalsByLockUid.put(
-                uid(lock), new MarkerRemoval(now + MARKER_REMOVAL_RETRY_DELAY.toNanos(), isConfirmedByAllNodes));
+        scheduledPauseMarkerRemovalsByLockUid.put(
+                uid(lock), new MarkerRemoval(now + PAUSE_MARKER_REMOVAL_RETRY_DELAY.toNanos(), isConfirmedByAllNodes));
         return Optional.of(
                 isConfirmedByAllNodes && statusRecordsPauseMarker(lock)
                         ? LockStatusWriter.CACHE_SYNC_DELAY
-                        : MARKER_REMOVAL_RETRY_DELAY);
+                        : PAUSE_MARKER_REMOVAL_RETRY_DELAY);
     }
 
     /**

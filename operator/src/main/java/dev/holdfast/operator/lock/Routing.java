@@ -52,7 +52,7 @@ record Routing(
      * How long a former holder gets to update its pod condition after the operator has set that to false, before the
      * pod counts as unreachable. A sidecar that can reach the API server has done so by then.
      */
-    private static final Duration POD_REPORT_TIMEOUT_AFTER_CLAIM_WITHDRAWAL = Duration.ofSeconds(10);
+    private static final Duration TIME_FOR_FORMER_HOLDER_TO_UPDATE_CONDITION = Duration.ofSeconds(10);
 
     /**
      * Computes the routing. It does not check whether the pods are current, so the caller must read them again from the
@@ -75,14 +75,14 @@ record Routing(
         // cannot report would stay marked even after an outage of the API server has ended. The mark also makes a
         // sidecar report again after a restore of etcd.
         Predicate<Pod> isSuperseded =
-                pod -> unreportedSlots == 0 && claimWithdrawnAt(pods, pod).isPresent();
+                pod -> unreportedSlots == 0 && markedAsNotHoldingByOperatorAt(pods, pod).isPresent();
         Predicate<Pod> isLost = pod -> LockHolders.isOnLostKubernetesNode(pod)
                 || Stream.ofNullable(pod.getSpec().getNodeName()).anyMatch(lostNodes::contains)
                 || isOlderThan(pod.getMetadata().getDeletionTimestamp(), TERMINATION_OVERDUE_AFTER, now)
                 || (isSuperseded.test(pod)
                         && isOlderThan(
-                                claimWithdrawnAt(pods, pod).orElseThrow(),
-                                POD_REPORT_TIMEOUT_AFTER_CLAIM_WITHDRAWAL,
+                                markedAsNotHoldingByOperatorAt(pods, pod).orElseThrow(),
+                                TIME_FOR_FORMER_HOLDER_TO_UPDATE_CONDITION,
                                 now));
 
         List<Pod> withoutTraffic = holders.stream()
@@ -159,7 +159,7 @@ record Routing(
      * When the operator set the pod's lock condition to false because the pod no longer held the lock. Empty if it did
      * not, or if the sidecar has updated the condition since.
      */
-    private static Optional<String> claimWithdrawnAt(LockHolders pods, Pod pod) {
+    private static Optional<String> markedAsNotHoldingByOperatorAt(LockHolders pods, Pod pod) {
         return LockHolders.lockConditionOf(pods.lockName(), pod)
                 .filter(it -> ConditionReasons.SUPERSEDED.equals(it.getReason()))
                 .map(PodCondition::getLastTransitionTime);

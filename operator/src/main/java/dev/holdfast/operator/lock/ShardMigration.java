@@ -132,7 +132,7 @@ final class ShardMigration {
             Waiting missing = new Waiting(
                     "ShardCountMissing", "the lock has lost spec.shards, as in a rollback of Holdfast; apply it again");
             return new LockLayout(
-                    withWaitingReasonIfAbsent(nodes, missing),
+                    waitUnlessAlreadyWaiting(nodes, missing),
                     reportedShardCounts(pods).findAny().orElse(NO_SHARDS),
                     Optional.empty(),
                     lease);
@@ -146,7 +146,7 @@ final class ShardMigration {
             Waiting waiting = new Waiting(REASON_MODE_CHANGING, modeChangeMessage(lock, ofOtherMode.get(), allowed));
             return haveOldLeasesExpired(lock, ofOtherMode.get(), allowed)
                     ? new LockLayout(nodes, wanted, Optional.empty(), lease)
-                    : new LockLayout(withWaitingReasonIfAbsent(nodes, waiting), NO_SHARDS, Optional.empty(), lease);
+                    : new LockLayout(waitUnlessAlreadyWaiting(nodes, waiting), NO_SHARDS, Optional.empty(), lease);
         }
         int used = isSharded
                 ? file.flatMap(LockFile::shardsIn).orElseGet(() -> inferShardCountInUse(lock, wanted, pods))
@@ -182,7 +182,7 @@ final class ShardMigration {
      * Returns the given reason to wait, unless the lock is already waiting for another one. The existing reason takes
      * precedence, because {@link NodeSetMigration} reads its own reason back from the status.
      */
-    private static NodeSetResolution withWaitingReasonIfAbsent(NodeSetResolution nodes, Waiting reason) {
+    private static NodeSetResolution waitUnlessAlreadyWaiting(NodeSetResolution nodes, Waiting reason) {
         return nodes instanceof Waiting ? nodes : reason;
     }
 

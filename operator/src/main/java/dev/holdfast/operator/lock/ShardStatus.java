@@ -94,7 +94,7 @@ record ShardStatus(DistributedLock lock, LockHolders pods, LockLayout layout, Pa
         int count = shardCount();
         List<Holder> owners = holders();
         List<Integer> free = IntStream.range(0, count)
-                .filter(shard -> !isOwned(shard, owners))
+                .filter(shard -> !isShardOwnedByAnyPod(shard, owners))
                 .boxed()
                 .toList();
         if (count > 0 && free.isEmpty()) {
@@ -149,7 +149,7 @@ record ShardStatus(DistributedLock lock, LockHolders pods, LockLayout layout, Pa
         return owners.stream().collect(groupingBy(Holder::pod, TreeMap::new, toList()));
     }
 
-    private static boolean isOwned(int shard, List<Holder> owners) {
+    private static boolean isShardOwnedByAnyPod(int shard, List<Holder> owners) {
         return owners.stream().anyMatch(owner -> shardNumberOf(owner) == shard);
     }
 

@@ -123,7 +123,7 @@ record TermEndReasons(DistributedLockSpec spec, LockHolders pods, Instant now) {
         // Look for a sidecar crash only since the acquisition time that the pod last reported, which may be later than
         // the term's start. A restarted sidecar may have resumed the lease, and that restart did not end the term.
         String reported = holder.map(Holder::since).orElse(term.since());
-        return reasonFromPod(pod.get(), term, reported, until).applyTo(term, until);
+        return inferEndReasonFromPodStatus(pod.get(), term, reported, until).applyTo(term, until);
     }
 
     /**
@@ -131,7 +131,7 @@ record TermEndReasons(DistributedLockSpec spec, LockHolders pods, Instant now) {
      * happens when the successor reports sooner than the pod that released the lock. A pod that really vanished reports
      * nothing, or a time after the end of the term.
      */
-    Turn reviseIfReleaseReported(Turn term) {
+    Turn correctEndReasonIfPodReportedRelease(Turn term) {
         if (!Objects.equals(NO_RELEASE_REPORTED.message, term.message())) {
             return term;
         }
@@ -148,11 +148,11 @@ record TermEndReasons(DistributedLockSpec spec, LockHolders pods, Instant now) {
                         .filter(at -> !at.isBefore(parseTimeOrNow(term.since()))
                                 && !at.isAfter(until.plus(TIMESTAMP_TOLERANCE)))
                         .isPresent())
-                .map(pod -> reasonFromPod(pod, term, term.since(), until).applyTo(term, until))
+                .map(pod -> inferEndReasonFromPodStatus(pod, term, term.since(), until).applyTo(term, until))
                 .orElse(term);
     }
 
-    private EndReason reasonFromPod(Pod pod, Turn term, String reportedSince, Instant until) {
+    private EndReason inferEndReasonFromPodStatus(Pod pod, Turn term, String reportedSince, Instant until) {
         if (ownsOtherShardsButNotThisOne(pod, term)) {
             // The pod has lost this shard but owns others. That counts as a graceful release only if the operator sees
             // it within a few seconds of the term's end. If it sees it later, the pod may have crashed and acquired the

@@ -81,7 +81,7 @@ record VolumeRefresher(PodPatches patches, Clock wallClock) {
 
     private Optional<Duration> triggerRefresh(LockHolders pods, Predicate<Pod> isBehind, long generation) {
         List<Pod> behind = pods.livePods().stream()
-                .filter(isBehind.or(pod -> mayBePausedWithoutReportingIt(pods, pod)))
+                .filter(isBehind.or(pod -> maySidecarBePausedWithoutReportingIt(pods, pod)))
                 .sorted(Comparator.comparing(pod -> pod.getMetadata().getName()))
                 .limit(MAX_PODS_PER_REFRESH_BATCH)
                 .toList();
@@ -97,7 +97,7 @@ record VolumeRefresher(PodPatches patches, Clock wallClock) {
      * operator set that to false. Such a sidecar may be paused without being able to report it, so it needs a refresh
      * too. It would otherwise learn of the resume up to a minute late.
      */
-    private static boolean mayBePausedWithoutReportingIt(LockHolders pods, Pod pod) {
+    private static boolean maySidecarBePausedWithoutReportingIt(LockHolders pods, Pod pod) {
         return pod.getMetadata().getAnnotations().containsKey(PodContract.nudgeAnnotation(pods.lockName()))
                 && LockHolders.lockConditionOf(pods.lockName(), pod)
                         .filter(it -> ConditionReasons.SUPERSEDED.equals(it.getReason()))

@@ -228,7 +228,7 @@ class ClaimTrackerTest {
         LockHolders shown = compare();
         for (long tick = 0; tick < time.dividedBy(TICK); tick++) {
             now += TICK.toNanos();
-            if (watch.forgetOldRenewalsOfUnreportedLeases(now)) {
+            if (watch.expireUnreportedLeasesWithoutRecentRenewal(now)) {
                 shown = compare();
             }
             if (watch.isRedisReadDue(now)) {

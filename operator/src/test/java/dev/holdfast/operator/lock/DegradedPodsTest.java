@@ -19,10 +19,10 @@ class DegradedPodsTest {
     void fieldNamesThePodsWhateverTheMessageSays() {
         DistributedLock lock = new DistributedLock();
         lock.setStatus(status("PodNotReporting", "a", "b"));
-        assertThat(DegradedCondition.podsListedAsNotReporting(lock)).containsExactlyInAnyOrder("a", "b");
+        assertThat(DegradedCondition.podsThatStatusListsAsNotReporting(lock)).containsExactlyInAnyOrder("a", "b");
 
         lock.setStatus(status("ReadinessGateMissing", "a", "b"));
-        assertThat(DegradedCondition.podsListedAsNotReporting(lock)).isEmpty();
+        assertThat(DegradedCondition.podsThatStatusListsAsNotReporting(lock)).isEmpty();
     }
 
     @Test
@@ -30,7 +30,7 @@ class DegradedPodsTest {
         Pod holder =
                 new PodBuilder().withNewMetadata().withName("a").endMetadata().build();
 
-        assertThat(DegradedCondition.ofHolder("HolderIdle", holder, "it is idle"))
+        assertThat(DegradedCondition.forProblemOfHolder("HolderIdle", holder, "it is idle"))
                 .isEqualTo(new DegradedCondition("HolderIdle", "pod a holds the lock, but it is idle", List.of("a")));
     }
 

@@ -34,7 +34,7 @@ class ReleasedReportsTest {
 
     @Test
     void statusNamesThePodsThatDoNotReport() {
-        assertThat(DegradedCondition.podsListedAsNotReporting(lock)).containsExactlyInAnyOrder("web-1", "web-2");
+        assertThat(DegradedCondition.podsThatStatusListsAsNotReporting(lock)).containsExactlyInAnyOrder("web-1", "web-2");
     }
 
     @Test

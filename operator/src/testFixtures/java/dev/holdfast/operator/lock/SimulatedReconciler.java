@@ -97,7 +97,7 @@ final class SimulatedReconciler {
     private void readRedis() {
         ClaimTracker watch = claims;
         long now = world.time().nanos();
-        if (watch != null && watch.forgetOldRenewalsOfUnreportedLeases(now)) {
+        if (watch != null && watch.expireUnreportedLeasesWithoutRecentRenewal(now)) {
             onEvent();
         }
         if (watch != null && watch.isRedisReadDue(now)) {
@@ -152,7 +152,7 @@ final class SimulatedReconciler {
         if (claims == null) {
             claims = new ClaimTracker(
                     NODES,
-                    DegradedCondition.podsListedAsNotReporting(lock),
+                    DegradedCondition.podsThatStatusListsAsNotReporting(lock),
                     rest.renewingUnreportedHolders(),
                     world.time().nanos());
         }
