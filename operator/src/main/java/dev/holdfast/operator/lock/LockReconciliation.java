@@ -268,7 +268,7 @@ final class LockReconciliation {
     /** Decides which Redis nodes and which shard count the sidecars may use now. */
     private LockLayout chooseNodesAndShardCount(LockHolders pods, Optional<Waiting> missingSharedSetReference) {
         NodeSetResolution nodes = dependencies.nodeSetSelector.selectNodes(lock, nodeSet, pods, currentLockFile);
-        nodes = SharingRules.blockIfSharedSetReferenceIsMissing(
+        nodes = SharingRules.withholdNodesIfSpecMustNameSharedSet(
                 nodes, missingSharedSetReference, lockFileIfSecretHasOwner);
         nodes = SharingRules.checkSharedSetUsable(lock, nodes, sharedLock, lockFileIfSecretHasOwner);
         nodes = SharingRules.isFirstLockFileForNodes(nodes, lockFileIfSecretHasOwner)

@@ -133,7 +133,7 @@ final class NodeSetSelector {
                         .list()
                         .getItems()
                 : nodeSetCache.list(namespace, _ -> true).toList();
-        return SharingRules.checkForMissingSharedSetReference(
+        return SharingRules.reasonToWaitIfSpecMustNameSharedSet(
                 lock,
                 sets,
                 set -> sharedSets.otherClusterLockDescriptions(
@@ -159,18 +159,18 @@ final class NodeSetSelector {
                         .toList();
         return shared.stream()
                 .flatMap(
-                        set -> SharingRules.checkOtherClustersKnowLockUsesOtherNodes(
+                        set -> SharingRules.reasonToWaitUntilLockIsReportedAsUnshared(
                                 set, sharedSets.publishedLockDescription(set, name))
                                 .stream())
                 .<NodeSetResolution>map(waiting -> waiting)
                 .findFirst()
-                .or(() -> SharingRules.checkForMissingSharedSetReference(
+                .or(() -> SharingRules.reasonToWaitIfSpecMustNameSharedSet(
                         lock, shared, set -> sharedSets.otherClusterLockDescriptions(set, name)))
                 .or(() -> new SharedLockRecords(client)
                         .findNodeSetName(namespace, name)
                         .filter(former -> shared.stream()
                                 .noneMatch(set -> set.getMetadata().getName().equals(former)))
-                        .map(former -> SharingRules.sharedSetDeletedReason(name, former)))
+                        .map(former -> SharingRules.reasonToWaitAfterSharedSetWasDeleted(name, former)))
                 .orElse(nodes);
     }
 

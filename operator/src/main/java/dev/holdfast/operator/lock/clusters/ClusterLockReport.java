@@ -10,7 +10,7 @@ import java.util.regex.Pattern;
  */
 sealed interface ClusterLockReport {
 
-    Pattern ON_SHARED_SET_TEXT_PATTERN = Pattern.compile("(\\d{1,9})(?:,(\\d{1,16}),([-a-z0-9]{1,63}))?");
+    Pattern SERIALIZED_ON_SHARED_SET_PATTERN = Pattern.compile("(\\d{1,9})(?:,(\\d{1,16}),([-a-z0-9]{1,63}))?");
 
     /** The cluster has no lock of this name, or one that none of its pods can hold. */
     record NoLock() implements ClusterLockReport {}
@@ -44,7 +44,7 @@ sealed interface ClusterLockReport {
      * {@link NoLock}.
      */
     static ClusterLockReport parse(String text) {
-        Matcher found = ON_SHARED_SET_TEXT_PATTERN.matcher(text);
+        Matcher found = SERIALIZED_ON_SHARED_SET_PATTERN.matcher(text);
         if (!found.matches()) {
             return text.equals(new OnOtherNodes().serialize()) ? new OnOtherNodes() : new NoLock();
         }

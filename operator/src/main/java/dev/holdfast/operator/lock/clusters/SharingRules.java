@@ -57,7 +57,7 @@ public final class SharingRules {
      * @param sets the node sets of the lock's namespace
      * @param otherClusterReports returns what the other clusters of a set report about this lock
      */
-    public static Optional<Waiting> checkForMissingSharedSetReference(
+    public static Optional<Waiting> reasonToWaitIfSpecMustNameSharedSet(
             DistributedLock lock, List<RedisNodeSet> sets, Function<RedisNodeSet, Stream<String>> otherClusterReports) {
         List<RedisNodeSet> shared = sets.stream()
                 .filter(set -> !NodeSetNames.sharingClusterNames(set).isEmpty())
@@ -93,7 +93,7 @@ public final class SharingRules {
      * For a lock that runs on other Redis nodes than this shared node set, returns a reason to wait until this cluster
      * has told the other clusters so, in a report on the set (rule 3 of this class).
      */
-    public static Optional<Waiting> checkOtherClustersKnowLockUsesOtherNodes(
+    public static Optional<Waiting> reasonToWaitUntilLockIsReportedAsUnshared(
             RedisNodeSet set, Optional<String> publishedReport) {
         return publishedReport
                         .map(ClusterLockReport::parse)
@@ -109,7 +109,7 @@ public final class SharingRules {
     }
 
     /** The reason to wait for a lock whose shared node set was deleted in this cluster (rule 4 of this class). */
-    public static Waiting sharedSetDeletedReason(String lock, String set) {
+    public static Waiting reasonToWaitAfterSharedSetWasDeleted(String lock, String set) {
         return new Waiting(
                 "SharedSetDeleted",
                 "clusters shared this lock on " + NodeSetNames.displayName(set)
@@ -122,7 +122,7 @@ public final class SharingRules {
      * given result is returned unchanged if the lock already has a configuration, or is waiting for a node set
      * migration.
      */
-    public static NodeSetResolution blockIfSharedSetReferenceIsMissing(
+    public static NodeSetResolution withholdNodesIfSpecMustNameSharedSet(
             NodeSetResolution nodes, Optional<Waiting> missingReferenceReason, Optional<String> configuration) {
         boolean waitsToMove =
                 nodes instanceof Waiting waiting && waiting.reason().equals(Waiting.NODE_SET_REPLACED);
@@ -150,7 +150,7 @@ public final class SharingRules {
                 .or(() -> sharedLock
                         .flatMap(SharedLock::localClusterExclusionReason)
                         .map(it -> new Waiting(it.reason(), it.message())))
-                .or(() -> isFirst ? checkOtherClusterReports(ready, sharedLock) : Optional.empty())
+                .or(() -> isFirst ? reasonToWaitForOtherClusters(ready, sharedLock) : Optional.empty())
                 .<NodeSetResolution>map(refusal -> refusal)
                 .orElse(nodes);
     }
@@ -188,7 +188,7 @@ public final class SharingRules {
      * Makes a lock wait for its first configuration on a shared node set while the other clusters' reports are
      * unavailable, or while one of them has the lock on other Redis nodes (rule 2 of this class).
      */
-    private static Optional<Waiting> checkOtherClusterReports(Ready ready, Optional<SharedLock> sharedLock) {
+    private static Optional<Waiting> reasonToWaitForOtherClusters(Ready ready, Optional<SharedLock> sharedLock) {
         String set = NodeSetNames.displayName(ready.nodes().name());
         if (sharedLock.filter(SharedLock::isPublishedToOtherClusters).isEmpty()) {
             return Optional.of(new Waiting(

@@ -66,12 +66,12 @@ public record StandbyReadyCondition(List<ClusterShare> clusters, String reason, 
             return pods.candidateCount();
         }
         return !sharedLock.unresponsiveClusters().contains(cluster)
-                        && reportOf(sharedLock, cluster) instanceof ClusterLockReport.OnSharedSet onSharedSet
+                        && lockReportOfOtherCluster(sharedLock, cluster) instanceof ClusterLockReport.OnSharedSet onSharedSet
                 ? onSharedSet.candidateCount()
                 : 0;
     }
 
-    private static ClusterLockReport reportOf(SharedLock sharedLock, String cluster) {
+    private static ClusterLockReport lockReportOfOtherCluster(SharedLock sharedLock, String cluster) {
         return ClusterLockReport.parse(
                 sharedLock.lockDescriptionsByOtherCluster().getOrDefault(cluster, ""));
     }
@@ -84,7 +84,7 @@ public record StandbyReadyCondition(List<ClusterShare> clusters, String reason, 
         if (sharedLock.unresponsiveClusters().contains(cluster)) {
             return none + ", and its operator does not reach the Redis nodes";
         }
-        return switch (reportOf(sharedLock, cluster)) {
+        return switch (lockReportOfOtherCluster(sharedLock, cluster)) {
             case ClusterLockReport.OnSharedSet _ -> none;
             case ClusterLockReport.OnOtherNodes _ -> SharingRules.lockOnOtherRedisNodesMessage(cluster, set);
             case ClusterLockReport.NoLock _ ->
