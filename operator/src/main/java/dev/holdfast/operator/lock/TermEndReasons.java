@@ -209,7 +209,7 @@ record TermEndReasons(DistributedLockSpec spec, LockHolders pods, Instant now) {
         if (maxHold != null && !parseTimeOrNow(term.since()).plus(maxHold).isAfter(until.plus(TIMESTAMP_TOLERANCE))) {
             return new EndReason("Released", "maxHold was over");
         }
-        if (Succession.wouldYieldLockAsUnused(spec, pods).test(pod)) {
+        if (Succession.wouldYieldBecauseAppNeverRequestedLock(spec, pods).test(pod)) {
             return new EndReason("HandedOver", "its application had never asked for the lock");
         }
         return new EndReason("Released", null);

@@ -14,14 +14,14 @@ final class CordonPolicy implements HandoverPolicy {
 
     @Override
     public Stream<Instant> handoverDelayEndTimes(Succession succession, HeldLease heldLease, RankedPod pod) {
-        return cordonChangeDelayEndTimes(succession);
+        return endTimesOfDelayAfterCordonChange(succession);
     }
 
     /**
      * For each pod of the lock, the end of the short delay before hand-overs that follows the last cordon or uncordon
      * of its Kubernetes node.
      */
-    static Stream<Instant> cordonChangeDelayEndTimes(Succession succession) {
+    static Stream<Instant> endTimesOfDelayAfterCordonChange(Succession succession) {
         return succession.rankedPods().stream().map(pod -> pod.cordon().handoverAllowedAt());
     }
 

@@ -42,7 +42,7 @@ sealed interface HandoverPolicy permits UnreadyPolicy, CordonPolicy, RolloutPoli
      * harm the holder (see {@link RankedPod#whyLosingLockWouldBeHarmful}). Even such a cause does not replace a pending
      * request that the operator itself has made for a cause without this property.
      */
-    default boolean overridesUserRequestAndHarmCheck() {
+    default boolean handsOverDespiteUserRequestOrHarmToHolder() {
         return false;
     }
 

@@ -231,7 +231,7 @@ public final class HandoverRequester {
                         patches.annotate(
                                 pod.pod(),
                                 annotation,
-                                nomination.withFailureReported().annotationValue());
+                                nomination.withFailureMarkedAsReported().annotationValue());
                     });
         }
     }

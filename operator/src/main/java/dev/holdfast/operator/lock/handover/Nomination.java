@@ -61,7 +61,7 @@ record Nomination(long token, int attempt, Instant nominatedAt, boolean isFailur
         return new Nomination(token, attempt, now, false);
     }
 
-    Nomination withFailureReported() {
+    Nomination withFailureMarkedAsReported() {
         return new Nomination(token, attempt, nominatedAt, true);
     }
 

@@ -23,13 +23,13 @@ record PlannedHandover(HeldLease heldLease, RankedPod successor, HandoverCause c
      * The name of the annotation in which the operator keeps a copy of its own request. The copy identifies the author,
      * because a user may overwrite the request and name another pod for the same token.
      */
-    private static String operatorRequestCopyAnnotationName(String lock) {
+    private static String annotationNameForCopyOfOperatorRequest(String lock) {
         return "requested.holdfast.dev/" + lock;
     }
 
     static boolean isFromOperator(String lock, Pod holder, ResignRequest request) {
         return request.text()
-                .equals(holder.getMetadata().getAnnotations().get(operatorRequestCopyAnnotationName(lock)));
+                .equals(holder.getMetadata().getAnnotations().get(annotationNameForCopyOfOperatorRequest(lock)));
     }
 
     ResignRequest resignRequest() {
@@ -61,7 +61,7 @@ record PlannedHandover(HeldLease heldLease, RankedPod successor, HandoverCause c
                 heldLease.pod(),
                 Map.of(
                         PodContract.resignAnnotation(lock), resignRequest().text(),
-                        operatorRequestCopyAnnotationName(lock), resignRequest().text(),
+                        annotationNameForCopyOfOperatorRequest(lock), resignRequest().text(),
                         PodContract.rolloutAnnotation(lock), cause.annotationValue(heldLease.token()))));
         return patches;
     }

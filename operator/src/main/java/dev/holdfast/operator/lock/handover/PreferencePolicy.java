@@ -26,7 +26,7 @@ final class PreferencePolicy implements HandoverPolicy {
     @Override
     public Stream<Instant> handoverDelayEndTimes(Succession succession, HeldLease heldLease, RankedPod pod) {
         return Stream.concat(
-                CordonPolicy.cordonChangeDelayEndTimes(succession),
+                CordonPolicy.endTimesOfDelayAfterCordonChange(succession),
                 Stream.of(
                         pod.readySince().plus(STABILIZATION_PERIOD),
                         succession.heldSince(heldLease).plus(STABILIZATION_PERIOD)));

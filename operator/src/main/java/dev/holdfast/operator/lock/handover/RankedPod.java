@@ -18,7 +18,7 @@ import java.util.stream.Stream;
  *
  * @param workloadUid the uid of its Deployment or StatefulSet, or an empty string if its revision is unknown
  * @param preferenceRank its rank according to the lock's {@code spec.prefer}; 0 is the best
- * @param wouldYieldLockAsUnused whether its sidecar would pass the lock on, because only the applications of other pods
+ * @param wouldYieldBecauseAppNeverRequestedLock whether its sidecar would pass the lock on, because only the applications of other pods
  *     request it
  */
 record RankedPod(
@@ -27,7 +27,7 @@ record RankedPod(
         boolean hasOutdatedRevision,
         String workloadUid,
         int preferenceRank,
-        boolean wouldYieldLockAsUnused) {
+        boolean wouldYieldBecauseAppNeverRequestedLock) {
 
     /**
      * Orders pods as successors, the best first: uncordoned, then of the newest revision, then by their rank in {@code
@@ -82,7 +82,7 @@ record RankedPod(
         if (!startsWhenHeld() && LockHolders.conditionMessage(lock, pod).has(Flag.FAILING)) {
             return Optional.of("its containers are failing");
         }
-        return wouldYieldLockAsUnused ? Optional.of("its application has never asked for the lock") : Optional.empty();
+        return wouldYieldBecauseAppNeverRequestedLock ? Optional.of("its application has never asked for the lock") : Optional.empty();
     }
 
     /**
@@ -91,7 +91,7 @@ record RankedPod(
      */
     Optional<Instant> unreadySince() {
         return condition("ContainersReady", "False")
-                .map(unready -> parseTimeOrCreationTime(Optional.ofNullable(unready.getLastTransitionTime())));
+                .map(unready -> parseTimeOrUsePodCreationTime(Optional.ofNullable(unready.getLastTransitionTime())));
     }
 
     /** Whether an application container of the pod has been restarted before and is not running now. */
@@ -105,7 +105,7 @@ record RankedPod(
     /**
      * Whether the pod's program starts only when it gets the lock, so that its readiness as a standby is meaningless.
      */
-    boolean runsOnlyAsHolder(String lock) {
+    boolean doesProgramRunOnlyWhileHolding(String lock) {
         return startsWhenHeld() || LockHolders.runsUnderHoldfastRun(lock, pod);
     }
 
@@ -118,14 +118,14 @@ record RankedPod(
         Optional<String> time = startsWhenHeld()
                 ? LockHolders.sidecarStartTime(pod).map(Instant::toString)
                 : containersReadyConditionIfTrue().map(PodCondition::getLastTransitionTime);
-        return parseTimeOrCreationTime(time);
+        return parseTimeOrUsePodCreationTime(time);
     }
 
     /**
      * Parses a timestamp from the pod's status. Falls back on the pod's creation time, because such timestamps are
      * optional.
      */
-    Instant parseTimeOrCreationTime(Optional<String> time) {
+    Instant parseTimeOrUsePodCreationTime(Optional<String> time) {
         return time.or(() -> Optional.ofNullable(pod.getMetadata().getCreationTimestamp()))
                 .map(Instant::parse)
                 .orElse(Instant.EPOCH);

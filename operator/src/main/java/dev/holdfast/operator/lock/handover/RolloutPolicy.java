@@ -97,7 +97,7 @@ final class RolloutPolicy implements HandoverPolicy {
      * finish if the holder kept the lock.
      */
     @Override
-    public boolean overridesUserRequestAndHarmCheck() {
+    public boolean handsOverDespiteUserRequestOrHarmToHolder() {
         return true;
     }
 

@@ -60,7 +60,7 @@ public record Succession(
      * A pod that fails as holder or successor gets a backoff, which grows with its number of failures. Those counts are
      * reset for all pods of the lock this long after the last such backoff has ended.
      */
-    private static final Duration POD_FAILURE_COUNT_RESET_DELAY = Duration.ofHours(1);
+    private static final Duration DELAY_BEFORE_RESETTING_POD_FAILURE_COUNTS = Duration.ofHours(1);
 
     /**
      * Ranks the lock's pods and creates the plan.
@@ -90,7 +90,7 @@ public record Succession(
 
     private static List<RankedPod> rankPods(
             DistributedLockSpec spec, LockHolders pods, Function<Pod, CordonState> cordons, Revisions revisions) {
-        Predicate<Pod> wouldYieldLockAsUnused = wouldYieldLockAsUnused(spec, pods);
+        Predicate<Pod> wouldYieldLockAsUnused = wouldYieldBecauseAppNeverRequestedLock(spec, pods);
         return pods.livePods().stream()
                 .map(pod -> new RankedPod(
                         pod,
@@ -107,7 +107,7 @@ public record Succession(
      * Returns a test for whether a pod's sidecar would yield the lock by itself, because its application has never
      * requested the lock while the application of another pod is requesting it.
      */
-    public static Predicate<Pod> wouldYieldLockAsUnused(DistributedLockSpec spec, LockHolders pods) {
+    public static Predicate<Pod> wouldYieldBecauseAppNeverRequestedLock(DistributedLockSpec spec, LockHolders pods) {
         boolean isWanted = spec.idleUntil().equals(Optional.of(IdleUntil.Asked))
                 && pods.livePods().stream()
                         .anyMatch(pod -> LockHolders.conditionMessage(pods.lockName(), pod)
@@ -140,16 +140,16 @@ public record Succession(
 
     private Optional<PlannedHandover> findDueHandover(
             HeldLease heldLease, Predicate<RankedPod> isAvailableAsSuccessor) {
-        return applicableCauses(heldLease)
+        return applicableHandoverCauses(heldLease)
                 .flatMap(cause -> successorCandidates(heldLease, cause)
                         .filter(pod -> isAvailableAsSuccessor.test(pod) && isHandoverDue(heldLease, pod, cause))
                         .map(pod ->
-                                new PlannedHandover(heldLease, pod, cause, holderIfCountedAsFailed(heldLease, cause))))
+                                new PlannedHandover(heldLease, pod, cause, holderIfHandoverCountsAsItsFailure(heldLease, cause))))
                 .findFirst();
     }
 
     /** Returns the holder if a hand-over for this cause records a {@link PodFailure} on it, and otherwise empty. */
-    private Optional<RankedPod> holderIfCountedAsFailed(HeldLease heldLease, HandoverCause cause) {
+    private Optional<RankedPod> holderIfHandoverCountsAsItsFailure(HeldLease heldLease, HandoverCause cause) {
         return HandoverPolicy.of(cause).countsAsHolderFailure(this, heldLease)
                 ? Optional.of(holder(heldLease))
                 : Optional.empty();
@@ -199,14 +199,14 @@ public record Succession(
         boolean haveExpired = failed.stream()
                 .flatMap(pod -> PodFailure.of(pods.lockName(), pod).stream())
                 .allMatch(failure ->
-                        failure.backoffEnd().plus(POD_FAILURE_COUNT_RESET_DELAY).isBefore(now));
+                        failure.backoffEnd().plus(DELAY_BEFORE_RESETTING_POD_FAILURE_COUNTS).isBefore(now));
         return haveExpired ? failed : List.of();
     }
 
     /** The next time at which a hand-over becomes due even if no pod changes. */
     Optional<Instant> nextHandoverDueTime() {
-        return eligibleLeasesOfNonTerminatingHolders().stream()
-                .flatMap(heldLease -> applicableCauses(heldLease)
+        return leasesToConsiderForHandover().stream()
+                .flatMap(heldLease -> applicableHandoverCauses(heldLease)
                         .flatMap(cause -> successorCandidates(heldLease, cause)
                                 .map(pod -> earliestHandoverTime(heldLease, pod, cause))))
                 .filter(now::isBefore)
@@ -220,7 +220,7 @@ public record Succession(
         return spec.mode() != Mode.Leader || spec.suspends() ? List.of() : pods.leases();
     }
 
-    List<HeldLease> eligibleLeasesOfNonTerminatingHolders() {
+    List<HeldLease> leasesToConsiderForHandover() {
         return leasesEligibleForHandover().stream()
                 .filter(heldLease -> !isHolderTerminating(heldLease))
                 .toList();
@@ -234,8 +234,8 @@ public record Succession(
     }
 
     /** The causes that may move the lock from this holder, the most urgent first. */
-    private Stream<HandoverCause> applicableCauses(HeldLease heldLease) {
-        Predicate<HandoverCause> isMandatory = cause -> HandoverPolicy.of(cause).overridesUserRequestAndHarmCheck();
+    private Stream<HandoverCause> applicableHandoverCauses(HeldLease heldLease) {
+        Predicate<HandoverCause> isMandatory = cause -> HandoverPolicy.of(cause).handsOverDespiteUserRequestOrHarmToHolder();
         if (isHolderTerminating(heldLease)
                 || pendingHandoverCause(heldLease).filter(isMandatory.negate()).isPresent()) {
             return Stream.empty();
@@ -311,6 +311,6 @@ public record Succession(
     }
 
     Instant heldSince(HeldLease heldLease) {
-        return holder(heldLease).parseTimeOrCreationTime(Optional.ofNullable(heldLease.acquiredAt()));
+        return holder(heldLease).parseTimeOrUsePodCreationTime(Optional.ofNullable(heldLease.acquiredAt()));
     }
 }

@@ -36,7 +36,7 @@ final class UnreadyPolicy implements HandoverPolicy {
     public boolean isBetterThanHolder(Succession succession, RankedPod pod, RankedPod holder) {
         return holder.unreadySince().isPresent()
                 && whyReadinessIsIgnored(succession, holder).isEmpty()
-                && !pod.runsOnlyAsHolder(succession.pods().lockName());
+                && !pod.doesProgramRunOnlyWhileHolding(succession.pods().lockName());
     }
 
     /**
@@ -48,7 +48,7 @@ final class UnreadyPolicy implements HandoverPolicy {
         if (!idleUntil.equals(Optional.of(IdleUntil.Ready))) {
             return Optional.of(idleUntil.isEmpty() ? "the lock has spec.keepIdleHolder" : "the lock has no exposure");
         }
-        return holder.runsOnlyAsHolder(succession.pods().lockName())
+        return holder.doesProgramRunOnlyWhileHolding(succession.pods().lockName())
                 ? Optional.of("readiness moves no lock of a pod with WhenHeld or holdfast-run")
                 : holder.whyLosingLockWouldBeHarmful();
     }
@@ -129,7 +129,7 @@ final class UnreadyPolicy implements HandoverPolicy {
     static Optional<String> whyHolderStays(Succession succession, HeldLease heldLease) {
         RankedPod holder = succession.holder(heldLease);
         if (holder.unreadySince().isEmpty()
-                || !succession.eligibleLeasesOfNonTerminatingHolders().contains(heldLease)) {
+                || !succession.leasesToConsiderForHandover().contains(heldLease)) {
             return Optional.empty();
         }
         Optional<String> exemption = whyReadinessIsIgnored(succession, holder);
