@@ -128,7 +128,7 @@ record DegradedCondition(String reason, String message, List<String> affectedPod
      * there without reporting it. This is the only reason for which a lock with shards can be degraded.
      */
     static Optional<DegradedCondition> detectPodsNotReporting(LockHolders pods) {
-        return Optional.of(pods.podsWithStaleReports())
+        return Optional.of(pods.podNamesContradictedByRedis())
                 .filter(names -> !names.isEmpty())
                 .map(names -> new DegradedCondition(
                         REASON_POD_NOT_REPORTING,

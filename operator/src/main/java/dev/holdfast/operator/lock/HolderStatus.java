@@ -99,7 +99,7 @@ record HolderStatus(
     }
 
     private String whyNotHeld() {
-        if (!pods.podsWithStaleReports().isEmpty()) {
+        if (!pods.podNamesContradictedByRedis().isEmpty()) {
             return "no pod reports a lease that is valid; see the condition Degraded";
         }
         if (crossClusterStatus.isPausedByOtherCluster()) {

@@ -141,10 +141,10 @@ final class LockResourceApplier {
     void markStaleClaimantsAsNotHolding(LockHolders holders, ApplyErrors errors) {
         holders.staleClaimants()
                 .forEach(pod ->
-                        errors.runOrThrowIfTransient("Pod", () -> patches.withdrawClaim(holders.lockName(), pod)));
+                        errors.runOrThrowIfTransient("Pod", () -> patches.markPodAsNotHolding(holders.lockName(), pod)));
         holders.podsWithOnlyEndedLeases()
                 .forEach(pod -> errors.runOrThrowIfTransient(
-                        "Pod", () -> patches.withdrawContradictedClaim(holders.lockName(), pod)));
+                        "Pod", () -> patches.markPodAsNotHoldingAfterRedisCheck(holders.lockName(), pod)));
     }
 
     /**

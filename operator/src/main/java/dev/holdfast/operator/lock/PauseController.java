@@ -201,7 +201,7 @@ final class PauseController {
         for (LockHolders.HeldLease heldLease : pods.leases()) {
             String name = heldLease.pod().getMetadata().getName();
             if (SuspendedCondition.hasLeaseEnded(heldLease, pauseState)) {
-                patches.withdrawClaim(pods.lockName(), heldLease.pod());
+                patches.markPodAsNotHolding(pods.lockName(), heldLease.pod());
             } else if (pauseState.hasQuorum()
                     // Without a quorum there is no pause marker, and older sidecars would pass the lock around forever.
                     // So send one request per pod, and only if no pod campaigns.
@@ -225,7 +225,7 @@ final class PauseController {
                 .filter(heldLease -> SuspendedCondition.hasLeaseEnded(heldLease, pauseState))
                 .map(LockHolders.HeldLease::pod)
                 .distinct()
-                .forEach(pod -> patches.withdrawClaim(owners.lockName(), pod));
+                .forEach(pod -> patches.markPodAsNotHolding(owners.lockName(), pod));
     }
 
     /** Writes a hand-over request to the pod, unless its containers would keep running without the lock. */

@@ -103,7 +103,7 @@ record ShardStatus(DistributedLock lock, LockHolders pods, LockLayout layout, Pa
         }
         String message = "no pod owns " + (owners.isEmpty() ? "any shard" : formatShardNumbers(free) + " of " + count);
         int candidates = pods.candidateCount();
-        if (!pods.podsWithStaleReports().isEmpty()) {
+        if (!pods.podNamesContradictedByRedis().isEmpty()) {
             message += ", as far as the pods report; see the condition Degraded";
         } else if (lock.getSpec().suspends()) {
             message += ", because the lock has spec.suspend";

@@ -110,7 +110,7 @@ record TermEndReasons(DistributedLockSpec spec, LockHolders pods, Instant now) {
             return new EndReason("Unknown", "the lock's history in that cluster says why").applyTo(term, until);
         }
         if (isContradictedByRedis(term)
-                || pod.filter(pods::isClaimWithdrawnByRedisCheck).isPresent()) {
+                || pod.filter(pods::isMarkedAsNotHoldingAfterRedisCheck).isPresent()) {
             return CONTRADICTED_BY_REDIS.applyTo(term, until);
         }
         Optional<EndReason> requested = pod.flatMap(it -> reasonFromHandoverRequest(it, term));

@@ -58,7 +58,7 @@ class ClaimTrackerTest {
             LockHolders later = pass(lease.multipliedBy(2));
 
             assertThat(later.leases()).isEmpty();
-            assertThat(later.podsWithStaleReports()).containsExactly("a");
+            assertThat(later.podNamesContradictedByRedis()).containsExactly("a");
         }
     }
 
@@ -73,7 +73,7 @@ class ClaimTrackerTest {
             endedTokens.add((long) token);
             holder = token % 2 == 1 ? "b" : "a";
 
-            assertThat(pass(Duration.ofSeconds(2)).podsWithStaleReports()).isEmpty();
+            assertThat(pass(Duration.ofSeconds(2)).podNamesContradictedByRedis()).isEmpty();
 
             report(old, "Campaigning", "follows");
             hold(holder, token + 1, 0);
@@ -136,7 +136,7 @@ class ClaimTrackerTest {
 
         hold("b", 110, 1);
         assertThat(compare().leases()).hasSize(2);
-        assertThat(compare().podsWithStaleReports()).isEmpty();
+        assertThat(compare().podNamesContradictedByRedis()).isEmpty();
     }
 
     @Test
@@ -144,26 +144,26 @@ class ClaimTrackerTest {
         watch = watch(Optional.of("fra"), Set.of());
         report("b", "Campaigning", "follows pod a");
         holder = "b.dub";
-        assertThat(pass(Duration.ofMinutes(1)).podsWithStaleReports()).isEmpty();
+        assertThat(pass(Duration.ofMinutes(1)).podNamesContradictedByRedis()).isEmpty();
 
         holder = "b.fra";
         LockHolders later = pass(lease.multipliedBy(2));
 
-        assertThat(later.podsWithStaleReports()).containsExactly("b");
+        assertThat(later.podNamesContradictedByRedis()).containsExactly("b");
         assertThat(later.leases()).isEmpty();
         hold("b", 200, 0);
-        assertThat(compare().podsWithStaleReports()).isEmpty();
+        assertThat(compare().podNamesContradictedByRedis()).isEmpty();
     }
 
     @Test
     void holderThatHasCrashedOrHandsOverIsNotSilent() {
         holder = "a";
         report("a", "NotHeld", "unhealthy: hands over");
-        assertThat(pass(Duration.ofMinutes(1)).podsWithStaleReports()).isEmpty();
+        assertThat(pass(Duration.ofMinutes(1)).podNamesContradictedByRedis()).isEmpty();
 
         report("a", "Superseded", "the sidecar has ended");
         renews = false;
-        assertThat(pass(Duration.ofMinutes(1)).podsWithStaleReports()).isEmpty();
+        assertThat(pass(Duration.ofMinutes(1)).podNamesContradictedByRedis()).isEmpty();
     }
 
     @Test
@@ -172,11 +172,11 @@ class ClaimTrackerTest {
         report("b", "Campaigning", "follows pod a");
         holder = "b";
 
-        assertThat(compare().podsWithStaleReports()).containsExactly("b");
-        assertThat(pass(Duration.ofSeconds(1)).podsWithStaleReports()).containsExactly("b");
+        assertThat(compare().podNamesContradictedByRedis()).containsExactly("b");
+        assertThat(pass(Duration.ofSeconds(1)).podNamesContradictedByRedis()).containsExactly("b");
 
         holder = "";
-        assertThat(pass(lease).podsWithStaleReports()).isEmpty();
+        assertThat(pass(lease).podNamesContradictedByRedis()).isEmpty();
     }
 
     @ParameterizedTest
@@ -191,7 +191,7 @@ class ClaimTrackerTest {
         LockHolders later = pass(lease.plus(lease.dividedBy(2)).plus(TICK));
 
         assertThat(later.renewingUnreportedHolders()).isEmpty();
-        assertThat(later.podsWithStaleReports()).containsExactly("b");
+        assertThat(later.podNamesContradictedByRedis()).containsExactly("b");
     }
 
     @Test

@@ -28,7 +28,7 @@ class ReleasedReportsTest {
 
     @Test
     void podWithAWithdrawnClaimStillNeedsARestart() {
-        assertThat(LockHolders.of("web", List.of(pod("withdrawn-claim"))).podsWithStaleReports())
+        assertThat(LockHolders.of("web", List.of(pod("withdrawn-claim"))).podNamesContradictedByRedis())
                 .containsExactly("web-1");
     }
 

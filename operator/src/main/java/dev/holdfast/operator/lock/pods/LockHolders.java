@@ -185,7 +185,7 @@ public record LockHolders(
      * Whether the operator has set this pod's condition to false because its lease had ended on Redis, and the sidecar
      * has not updated the condition since.
      */
-    public boolean isClaimWithdrawnByRedisCheck(Pod pod) {
+    public boolean isMarkedAsNotHoldingAfterRedisCheck(Pod pod) {
         return lockConditionOf(lockName, pod)
                 .filter(it -> CONTRADICTED_BY_REDIS_MESSAGE.equals(it.getMessage()))
                 .isPresent();
@@ -195,11 +195,11 @@ public record LockHolders(
      * The sorted names of the pods whose last report Redis contradicts. Users are advised to restart these pods, so
      * pods that are already being deleted are left out.
      */
-    public List<String> podsWithStaleReports() {
+    public List<String> podNamesContradictedByRedis() {
         return livePods.stream()
                 .filter(pod -> pod.getMetadata().getDeletionTimestamp() == null)
                 .filter(pod -> hasLeaseIn(contradictedLeases, pod)
-                        || isClaimWithdrawnByRedisCheck(pod)
+                        || isMarkedAsNotHoldingAfterRedisCheck(pod)
                         || unreportedHolders.contains(pod.getMetadata().getName()))
                 .map(pod -> pod.getMetadata().getName())
                 .sorted()
@@ -439,15 +439,15 @@ public record LockHolders(
 
     /** Whether the pod's sidecar reports that it is trying to acquire the lock. */
     public boolean isCampaigning(Pod pod) {
-        return reportsReason(pod, ConditionReasons.CAMPAIGNING);
+        return isCandidateWithConditionReason(pod, ConditionReasons.CAMPAIGNING);
     }
 
     /** Whether the pod's sidecar reports that it has seen the lock's pause, and does not hold the lock. */
     public boolean isSuspended(Pod pod) {
-        return reportsReason(pod, ConditionReasons.SUSPENDED);
+        return isCandidateWithConditionReason(pod, ConditionReasons.SUSPENDED);
     }
 
-    private boolean reportsReason(Pod pod, String reason) {
+    private boolean isCandidateWithConditionReason(Pod pod, String reason) {
         return isCandidate(pod)
                 && lockConditionOf(lockName, pod)
                         .filter(condition -> reason.equals(condition.getReason()))

@@ -113,19 +113,19 @@ public final class PodPatches {
      * <p>A pod with the readiness gate also gets {@code Ready=False}. Its kubelet would do the same, but not if the
      * Kubernetes node is down, which Kubernetes notices only after about a minute.
      */
-    public void withdrawClaim(String lock, Pod pod) {
-        withdrawClaim(lock, pod, "the sidecar has ended, or another pod has a later fencing token");
+    public void markPodAsNotHolding(String lock, Pod pod) {
+        markPodAsNotHolding(lock, pod, "the sidecar has ended, or another pod has a later fencing token");
     }
 
     /**
-     * Sets a pod's lock condition to false like {@link #withdrawClaim}, with a message saying that Redis shows its
+     * Sets a pod's lock condition to false like {@link #markPodAsNotHolding}, with a message saying that Redis shows its
      * lease as ended. The message stays until the sidecar next updates the condition.
      */
-    public void withdrawContradictedClaim(String lock, Pod pod) {
-        withdrawClaim(lock, pod, LockHolders.CONTRADICTED_BY_REDIS_MESSAGE);
+    public void markPodAsNotHoldingAfterRedisCheck(String lock, Pod pod) {
+        markPodAsNotHolding(lock, pod, LockHolders.CONTRADICTED_BY_REDIS_MESSAGE);
     }
 
-    private void withdrawClaim(String lock, Pod pod, String message) {
+    private void markPodAsNotHolding(String lock, Pod pod, String message) {
         String now = wallClock.instant().truncatedTo(ChronoUnit.SECONDS).toString();
         var metadata = metadataWithUid(pod);
         metadata.put("resourceVersion", pod.getMetadata().getResourceVersion());

@@ -41,7 +41,7 @@ class PodPatchesTest {
         Pod later = create("app-1");
 
         patches.updateHolderLabelAndDeletionCost("payments", before, true);
-        patches.withdrawClaim("payments", before);
+        patches.markPodAsNotHolding("payments", before);
 
         assertThat(client.resource(later).get()).isEqualTo(later);
 
