@@ -328,7 +328,7 @@ final class ReconcileLoops implements AutoCloseable {
         Optional.ofNullable(cluster)
                 .filter(ReconcileLoops::isManagedAndBootstrapped)
                 .ifPresentOrElse(
-                        nodeSetReconciler::watchQuarantinesAsStandby, nodeSetReconciler::pauseStandbyQuarantineWatch);
+                        nodeSetReconciler::timeQuarantinesAsStandbyReplica, nodeSetReconciler::pauseTimingQuarantinesAsStandbyReplica);
     }
 
     /** Whether the status of the cluster's Redis reports no quorum. Call it after {@link #fillCaches}. */
@@ -405,7 +405,7 @@ final class ReconcileLoops implements AutoCloseable {
         lockController.stop();
         nodeSetController.stop();
         sdkOperator.stop(); // Waits for the running reconciliations.
-        nodeSetReconciler.stopStandbyQuarantineWatch();
+        nodeSetReconciler.stopTimingQuarantinesAsStandbyReplica();
         sharedSets.close();
         namespaceNodeSets.stop();
         // The client stays open, because the background monitoring of quarantined Redis nodes may outlive these loops

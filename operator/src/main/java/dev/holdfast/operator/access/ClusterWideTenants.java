@@ -48,7 +48,7 @@ record ClusterWideTenants(
     }
 
     @Override
-    public List<Node> adjustNodeStatesForLogicalSets(List<Node> nodeStates, Set<String> readyNodeNames) {
+    public List<Node> requireNodesToVoteInAllNamespaces(List<Node> nodeStates, Set<String> readyNodeNames) {
         return namespaceNodeSets.refreshVotingNodesPerNamespace(nodeStates, readyNodeNames);
     }
 

@@ -53,7 +53,7 @@ record SingleNamespaceTenants(
     }
 
     @Override
-    public List<Node> adjustNodeStatesForLogicalSets(List<Node> nodeStates, Set<String> readyNodeNames) {
+    public List<Node> requireNodesToVoteInAllNamespaces(List<Node> nodeStates, Set<String> readyNodeNames) {
         return nodeStates;
     }
 

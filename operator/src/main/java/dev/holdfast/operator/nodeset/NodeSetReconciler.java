@@ -178,7 +178,7 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
      * Monitors the cluster-wide node set's quarantines while this replica is a standby; see {@link StandbyQuarantineWatch}. Call it
      * periodically. Blocks on the API server and Redis.
      */
-    public void watchQuarantinesAsStandby(RedisNodeSet cluster) {
+    public void timeQuarantinesAsStandbyReplica(RedisNodeSet cluster) {
         NodeSetNames names = NodeSetNames.of(cluster);
         Objects.requireNonNull(secretStore)
                 .readIfManagedByOperator(names.namespace(), names.nodeFilesSecretName())
@@ -188,9 +188,9 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
 
     /**
      * Stops timing the quarantines of Redis nodes on this standby replica of the operator, because the leader is up and
-     * does that itself. {@link #watchQuarantinesAsStandby} starts it again.
+     * does that itself. {@link #timeQuarantinesAsStandbyReplica} starts it again.
      */
-    public void pauseStandbyQuarantineWatch() {
+    public void pauseTimingQuarantinesAsStandbyReplica() {
         dependencies.standbyQuarantineWatch().pause();
     }
 
@@ -198,7 +198,7 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
      * Permanently stops the timing of Redis quarantines that a standby replica of the operator does, because this
      * reconciler is shutting down and will never lead.
      */
-    public void stopStandbyQuarantineWatch() {
+    public void stopTimingQuarantinesAsStandbyReplica() {
         dependencies.standbyQuarantineWatch().stop();
     }
 

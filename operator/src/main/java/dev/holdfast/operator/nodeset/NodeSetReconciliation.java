@@ -145,9 +145,9 @@ final class NodeSetReconciliation {
                 found.nodes().stream().map(pending::withPendingReason).toList();
         NodeSetStatusBuilder status = new NodeSetStatusBuilder(set, bootstrap, withClusterIps(nodes));
         status.failureCausesByNode = found.failureCausesByNode();
-        boolean areKeysKeptAfterReleaseCopied = copyKeysKeptAfterReleaseToRestartedNodes(nodes, files.credentials());
+        boolean areKeepForKeysOnAllNodes = copyKeepForKeysToRestartedNodes(nodes, files.credentials());
         if (tenants.spansAllNamespaces()) {
-            takeOverStandbyQuarantineTimers(areKeysKeptAfterReleaseCopied);
+            adoptQuarantineTimersStartedAsStandbyReplica(areKeepForKeysOnAllNodes);
         }
         status.quorumExpectedAt = watchQuarantinesAndEstimateQuorumTime(nodes, files.credentials());
         errors.runOrThrowIfTransient("Pod", () -> dependencies.nodeReplacement.syncReadinessGates(statefulSets, nodes));
@@ -173,7 +173,7 @@ final class NodeSetReconciliation {
         NodeSetStatusBuilder status = new NodeSetStatusBuilder(set, NodeBootstrap.progressOfExternalSet(set), nodes);
         status.failureCausesByNode = found.failureCausesByNode();
         if (!NodeSetNames.isDurable(set)) {
-            copyKeysKeptAfterReleaseToRestartedNodes(nodes, credentials);
+            copyKeepForKeysToRestartedNodes(nodes, credentials);
         }
         if (NodeSetNames.sharingClusterNames(set).isEmpty()) {
             watchQuarantinesAndEstimateQuorumTime(nodes, credentials);
@@ -235,7 +235,7 @@ final class NodeSetReconciliation {
                 .collect(Collectors.toSet());
         InspectionResult own = dependencies.nodeClient.inspect(set, files.credentials());
         return new InspectionResult(
-                tenants.adjustNodeStatesForLogicalSets(own.nodes(), ready), own.failureCausesByNode());
+                tenants.requireNodesToVoteInAllNamespaces(own.nodes(), ready), own.failureCausesByNode());
     }
 
     /** Adds each node's ClusterIP to its status entry, from which it is copied into the lock files. */
@@ -261,7 +261,7 @@ final class NodeSetReconciliation {
      * Copies the keys that stay locked after their release ({@code keepFor}) to Redis nodes that have restarted.
      * Returns whether all nodes have them.
      */
-    private boolean copyKeysKeptAfterReleaseToRestartedNodes(List<Node> nodes, Credentials credentials) {
+    private boolean copyKeepForKeysToRestartedNodes(List<Node> nodes, Credentials credentials) {
         if (nodes.stream().filter(node -> node.state() != State.Unreachable).count() <= 1) {
             return nodes.size() == 1;
         }
@@ -281,8 +281,8 @@ final class NodeSetReconciliation {
      * release ({@code keepFor}) have not been copied to all nodes, the timers restart instead, which leaves time to
      * retry the copy before the quarantine ends.
      */
-    private void takeOverStandbyQuarantineTimers(boolean areKeysKeptAfterReleaseCopied) {
-        if (areKeysKeptAfterReleaseCopied) {
+    private void adoptQuarantineTimersStartedAsStandbyReplica(boolean areKeepForKeysOnAllNodes) {
+        if (areKeepForKeysOnAllNodes) {
             dependencies.standbyQuarantineWatch.handOverToReconciler(tenants.earlyQuarantineEndPolicies());
         } else {
             dependencies.standbyQuarantineWatch.stop();

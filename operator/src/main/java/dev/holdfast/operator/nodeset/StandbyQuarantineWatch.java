@@ -28,7 +28,7 @@ import org.jspecify.annotations.Nullable;
 final class StandbyQuarantineWatch {
 
     private final NodeClient nodeClient;
-    private final CompletableFuture<Function<String, Optional<EarlyAdmission>>> earlyEndPoliciesOnceLeader =
+    private final CompletableFuture<Function<String, Optional<EarlyAdmission>>> futureEarlyQuarantineEndPoliciesOfLeader =
             new CompletableFuture<>();
     private @Nullable WatchedSet watchedSet;
     private boolean isStopped;
@@ -72,7 +72,7 @@ final class StandbyQuarantineWatch {
      */
     private EarlyAdmission policyDeferredUntilLeader(String uid) {
         CompletableFuture<EarlyAdmission> early =
-                earlyEndPoliciesOnceLeader.thenApply(all -> all.apply(uid).orElseThrow());
+                futureEarlyQuarantineEndPoliciesOfLeader.thenApply(all -> all.apply(uid).orElseThrow());
         return new EarlyAdmission() {
             @Override
             public CompletionStage<Bound> readBound() {
@@ -93,7 +93,7 @@ final class StandbyQuarantineWatch {
     synchronized void handOverToReconciler(Function<String, Optional<EarlyAdmission>> earlyEndPolicies) {
         isStopped = true;
         watchedSet = null;
-        earlyEndPoliciesOnceLeader.complete(earlyEndPolicies);
+        futureEarlyQuarantineEndPoliciesOfLeader.complete(earlyEndPolicies);
     }
 
     /**

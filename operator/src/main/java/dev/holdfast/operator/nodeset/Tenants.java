@@ -48,7 +48,7 @@ public interface Tenants {
      * @param nodeStates the state of the nodes on the set itself
      * @param readyNodeNames the nodes whose pods are Ready
      */
-    List<Node> adjustNodeStatesForLogicalSets(List<Node> nodeStates, Set<String> readyNodeNames);
+    List<Node> requireNodesToVoteInAllNamespaces(List<Node> nodeStates, Set<String> readyNodeNames);
 
     /**
      * Returns the UIDs of the namespaces' logical node sets whose quorum excludes at least one reachable Redis node.
