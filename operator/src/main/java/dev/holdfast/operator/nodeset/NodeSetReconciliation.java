@@ -179,7 +179,7 @@ final class NodeSetReconciliation {
             watchQuarantinesAndEstimateQuorumTime(nodes, credentials);
         }
         status.rollingUpdatePlan = local.map(
-                it -> dependencies.localNodes.syncReadinessAndRestartIfOutdated(it, credentials, nodes, errors));
+                it -> dependencies.localNodes.updatePodReadinessAndEvictIfOutdated(it, credentials, nodes, errors));
         status.localNodeCondition = local.map(it -> LocalNodeCondition.of(it, nodes));
         status.credentialsSecretError = credentialsSecret.validationError();
         return status;

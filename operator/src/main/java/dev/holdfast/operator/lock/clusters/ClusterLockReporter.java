@@ -93,7 +93,7 @@ public record ClusterLockReporter(
     }
 
     @Override
-    public Set<String> sharedLockNames(Map<String, String> notes) {
+    public Set<String> namesOfLocksOnSharedSet(Map<String, String> notes) {
         return notes.entrySet().stream()
                 .filter(note -> ClusterLockReport.parse(note.getValue()) instanceof ClusterLockReport.OnSharedSet)
                 .map(Map.Entry::getKey)

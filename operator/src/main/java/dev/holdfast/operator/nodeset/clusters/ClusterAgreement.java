@@ -50,7 +50,7 @@ public record ClusterAgreement(String reason, String message) {
      * How much older than a cluster's report the Redis server IDs in it may be. An operator reports the IDs that it saw
      * in its previous polling round.
      */
-    private static final Duration MAX_SERVER_ID_AGE_AT_REPORT_TIME = Duration.ofSeconds(10);
+    private static final Duration MAX_DELAY_FROM_READING_TO_REPORTING_SERVER_ID = Duration.ofSeconds(10);
 
     public boolean doClustersAgree() {
         return reason.equals(REASON_SAME_SERVERS);
@@ -159,7 +159,7 @@ public record ClusterAgreement(String reason, String message) {
         }
         return localView
                 .filter(server -> !server.id().equals(reportedServerId))
-                .map(server -> server.uptime().compareTo(report.age().plus(MAX_SERVER_ID_AGE_AT_REPORT_TIME)) < 0
+                .map(server -> server.uptime().compareTo(report.age().plus(MAX_DELAY_FROM_READING_TO_REPORTING_SERVER_ID)) < 0
                         ? notReached(cluster, address) // The server may have restarted since the report.
                         : new ClusterAgreement(
                                 REASON_SERVER_MISMATCH,

@@ -32,7 +32,7 @@ final class LocalNodeRestart {
      * How long after requesting the restart lock the eviction may still start. The rest of the lock's duration is
      * reserved for the eviction and for the next reconciliation, which extends the lock.
      */
-    private static final Duration MAX_TIME_FROM_RESTART_LOCK_TO_EVICTION = RestartTurn.LENGTH.dividedBy(2);
+    private static final Duration MAX_EVICTION_DELAY_AFTER_REQUESTING_RESTART_LOCK = RestartTurn.LENGTH.dividedBy(2);
 
     /**
      * Substrings of errors that show that a node runs with outdated credentials: Redis rejects the login, or Java
@@ -53,7 +53,7 @@ final class LocalNodeRestart {
      * Updates the readiness of the local node's pod, and evicts the pod if it is outdated and that is safe. The
      * returned plan counts only this cluster's node.
      */
-    ReplacementPlan syncReadinessAndRestartIfOutdated(
+    ReplacementPlan updatePodReadinessAndEvictIfOutdated(
             LocalNodeSnapshot localNodeSnapshot, Credentials credentials, List<Node> nodeStates, ApplyErrors errors) {
         LocalNode node = localNodeSnapshot.node();
         if (localNodeSnapshot.statefulSet().isEmpty()) {
@@ -140,7 +140,7 @@ final class LocalNodeRestart {
                         nodeClient.inspect(node.set(), credentials).nodes())
                 .or(() -> Optional.of("the Redis nodes answer faster")
                         .filter(_ ->
-                                System.nanoTime() - startNanos > MAX_TIME_FROM_RESTART_LOCK_TO_EVICTION.toNanos()));
+                                System.nanoTime() - startNanos > MAX_EVICTION_DELAY_AFTER_REQUESTING_RESTART_LOCK.toNanos()));
     }
 
     private boolean callRestartLock(LocalNode node, Credentials credentials, Function<RestartTurn, Boolean> work) {

@@ -133,11 +133,11 @@ public final class LocalNodes {
      * Makes the pod of this cluster's Redis node Ready or not, depending on whether the node counts toward the quorum.
      * Also replaces the pod if its template is outdated and that is safe now.
      */
-    public ReplacementPlan syncReadinessAndRestartIfOutdated(
+    public ReplacementPlan updatePodReadinessAndEvictIfOutdated(
             LocalNodeSnapshot localNodeSnapshot,
             NodeClient.Credentials credentials,
             List<Node> nodeStates,
             ApplyErrors errors) {
-        return localNodeRestart.syncReadinessAndRestartIfOutdated(localNodeSnapshot, credentials, nodeStates, errors);
+        return localNodeRestart.updatePodReadinessAndEvictIfOutdated(localNodeSnapshot, credentials, nodeStates, errors);
     }
 }

@@ -60,7 +60,7 @@ final class SharedSetWatch implements AutoCloseable {
     private final Map<String, LockObservations> observationsByLock = new HashMap<>();
     private final Set<String> locksRecordedAsShared = new HashSet<>();
     private Map<String, String> lastWrittenDescriptionsByLock = Map.of();
-    private boolean ownedClusterNameWithQuorumInLastPoll;
+    private boolean didLastPollConfirmOurClusterName;
     private @Nullable ClusterBoard clusterReportExchange;
     private @Nullable OpenEngine openEngine;
 
@@ -200,8 +200,8 @@ final class SharedSetWatch implements AutoCloseable {
                         > reading.servers().size() / 2;
         Set<String> before = publishedDescriptionsByLock.keySet();
         publishedDescriptionsByLock = ownsName ? lastWrittenDescriptionsByLock : Map.of();
-        lastWrittenDescriptionsByLock = ownsName && ownedClusterNameWithQuorumInLastPoll ? lockDescriptions : Map.of();
-        ownedClusterNameWithQuorumInLastPoll = ownsName;
+        lastWrittenDescriptionsByLock = ownsName && didLastPollConfirmOurClusterName ? lockDescriptions : Map.of();
+        didLastPollConfirmOurClusterName = ownsName;
         publishedDescriptionsByLock.keySet().stream()
                 .filter(lock -> !before.contains(lock))
                 .forEach(lock -> dependencies.locks.onLockChanged(
@@ -212,7 +212,7 @@ final class SharedSetWatch implements AutoCloseable {
         Set<String> shared = new HashSet<>(localLockNames);
         otherClusterReports
                 .values()
-                .forEach(report -> shared.addAll(dependencies.locks.sharedLockNames(report.notes())));
+                .forEach(report -> shared.addAll(dependencies.locks.namesOfLocksOnSharedSet(report.notes())));
         locksRecordedAsShared.retainAll(shared);
         shared.stream().filter(locksRecordedAsShared::add).forEach(lock -> {
             if (!dependencies.sharedLockRecords.createIfAbsent(
@@ -263,7 +263,7 @@ final class SharedSetWatch implements AutoCloseable {
         return new SharedLock(
                 sharing,
                 Optional.of(agreement).filter(ClusterAgreement::excludesThisCluster),
-                dependencies.locks.sharedLockNames(publishedDescriptionsByLock).contains(name),
+                dependencies.locks.namesOfLocksOnSharedSet(publishedDescriptionsByLock).contains(name),
                 otherClusterReports.entrySet().stream()
                         .collect(Collectors.toUnmodifiableMap(
                                 Map.Entry::getKey,

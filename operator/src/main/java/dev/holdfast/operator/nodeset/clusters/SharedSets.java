@@ -65,7 +65,7 @@ public final class SharedSets implements AutoCloseable {
          * Given one cluster's published descriptions of its locks, by lock name, returns the names of those that use
          * the shared node set.
          */
-        Set<String> sharedLockNames(Map<String, String> lockDescriptions);
+        Set<String> namesOfLocksOnSharedSet(Map<String, String> lockDescriptions);
 
         /**
          * Called when the lock's state in Redis has changed, or its description has become visible to the other
