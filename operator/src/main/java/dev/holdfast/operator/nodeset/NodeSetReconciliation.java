@@ -142,7 +142,7 @@ final class NodeSetReconciliation {
         Supplier<List<Node>> reinspectNodes = () -> inspect.get().nodes();
         InspectionResult found = inspect.get();
         List<Node> nodes =
-                found.nodes().stream().map(pending::withPendingReason).toList();
+                found.nodes().stream().map(pending::withReasonWhyPodIsPending).toList();
         NodeSetStatusBuilder status = new NodeSetStatusBuilder(set, bootstrap, withClusterIps(nodes));
         status.failureCausesByNode = found.failureCausesByNode();
         boolean areKeepForKeysOnAllNodes = copyKeepForKeysToRestartedNodes(nodes, files.credentials());

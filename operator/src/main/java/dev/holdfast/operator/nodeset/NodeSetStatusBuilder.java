@@ -138,7 +138,7 @@ final class NodeSetStatusBuilder {
                 .set(
                         Progress.LEGACY_CONDITION_TYPE,
                         bootstrapProgress.isComplete(),
-                        bootstrapProgress.legacyReason(),
+                        bootstrapProgress.reasonForLegacyCondition(),
                         bootstrapProgress.message())
                 .set("QuorumAvailable", isQuorate, isQuorate ? "Quorum" : "NoQuorum", votes)
                 .set(

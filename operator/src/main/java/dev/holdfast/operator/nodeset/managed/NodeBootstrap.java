@@ -75,7 +75,7 @@ public final class NodeBootstrap {
                 : nodeClient.inspect(cached, credentials).nodes().stream()
                         .filter(node -> node.state() == State.Unreachable)
                         .findFirst()
-                        .map(pending::withPendingReason);
+                        .map(pending::withReasonWhyPodIsPending);
         if (unreachable.isPresent()) {
             return errors.isEmpty()
                     ? Progress.waitingForNodes("Redis node " + unreachable.get().name() + " cannot be reached yet: "
@@ -213,7 +213,7 @@ public final class NodeBootstrap {
         }
 
         /** Returns the reason to write in the legacy condition {@link #LEGACY_CONDITION_TYPE}. */
-        public String legacyReason() {
+        public String reasonForLegacyCondition() {
             return isInProgress() ? "Admitting" : reason;
         }
     }

@@ -23,7 +23,7 @@ public record PendingPodDiagnosis(Collection<Pod> pods) {
      * Returns the node's status, with the reason replaced by the pod's if the node is unreachable and its pod is
      * Pending.
      */
-    public Node withPendingReason(Node node) {
+    public Node withReasonWhyPodIsPending(Node node) {
         return pods.stream()
                 .filter(pod -> node.state() == State.Unreachable && isPendingPodOf(node, pod))
                 .findAny()
