@@ -88,7 +88,7 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
     private record CachedCredentials(String setUidAndGeneration, NodeClient.Credentials credentials) {}
 
     private final ResourceCounter<RedisNodeSet> colocatedMajoritySetCounter =
-            new ResourceCounter<>(SpreadCondition::reportsColocatedMajority);
+            new ResourceCounter<>(SpreadCondition::statusShowsMajorityOnOneKubernetesNode);
     private final ResourceCounter<RedisNodeSet> capacityExhaustedSetCounter =
             new ResourceCounter<>(CapacityCondition::isExhaustedIn);
 

@@ -31,7 +31,7 @@ record MoveHistory(int count, Instant lastMoveAt) {
      * The number of Redis nodes plus this value is the maximum number of evictions to spread them. Spreading n nodes
      * takes at most n - 1 evictions, so the limit tolerates at least three that do not help.
      */
-    private static final int MOVES_ALLOWED_BEYOND_NODE_COUNT = 2;
+    private static final int EVICTIONS_ALLOWED_BEYOND_REDIS_NODE_COUNT = 2;
 
     /** Parses the annotation. A missing or unrecognized value is treated as no moves. */
     static MoveHistory parse(@Nullable String text) {
@@ -54,7 +54,7 @@ record MoveHistory(int count, Instant lastMoveAt) {
     }
 
     boolean isLimitReached(int nodeCount) {
-        return count >= nodeCount + MOVES_ALLOWED_BEYOND_NODE_COUNT;
+        return count >= nodeCount + EVICTIONS_ALLOWED_BEYOND_REDIS_NODE_COUNT;
     }
 
     /** Returns the earliest time for the next move. */

@@ -99,7 +99,7 @@ public record SpreadCondition(String reason, String message, boolean needsAnothe
      * Whether the set's status reports that a majority of its Redis nodes shares one Kubernetes node, in a cluster that
      * has several.
      */
-    public static boolean reportsColocatedMajority(RedisNodeSet set) {
+    public static boolean statusShowsMajorityOnOneKubernetesNode(RedisNodeSet set) {
         return set.getStatus() != null
                 && Conditions.find(set.getStatus().conditions(), TYPE)
                         .filter(condition -> condition.getReason().equals(REASON_MAJORITY_COLOCATED))
