@@ -146,7 +146,7 @@ public final class LockAdmin {
             String lock,
             String pod,
             Map<Integer, Long> fencingTokensBySlot) {
-        String holder = holderName(lockNodes, pod);
+        String holder = holderNameOnRedis(lockNodes, pod);
         SharedNodes shared = nodeClient.withAdminAccess(set, credentials.apply(set), Function.identity());
         NodeSet on = toEngineNodeSet(shared, lockNodes);
         Thread.ofVirtual()
@@ -166,10 +166,10 @@ public final class LockAdmin {
         Thread.ofVirtual()
                 .name("mark-unreachable")
                 .start(() -> UnreachableHolderNotifier.mark(
-                        on, shared.resolver(), lock, holderName(lockNodes, pod), markTtl));
+                        on, shared.resolver(), lock, holderNameOnRedis(lockNodes, pod), markTtl));
     }
 
-    private static String holderName(LockFile.Nodes lockNodes, String pod) {
+    private static String holderNameOnRedis(LockFile.Nodes lockNodes, String pod) {
         return lockNodes
                 .sharing()
                 .map(sharing -> Sharing.holder(pod, sharing.cluster()))

@@ -77,7 +77,7 @@ public interface NodeClient {
      * so that the order of fencing tokens depends on wall clocks. External nodes are not counted, because every new
      * external set starts that way. Never blocks.
      */
-    default long wallClockQuarantineEndCount() {
+    default long countQuarantinesEndedByWallClock() {
         return 0;
     }
 
@@ -154,8 +154,8 @@ public interface NodeClient {
         }
 
         @Override
-        public long wallClockQuarantineEndCount() {
-            return delegate.wallClockQuarantineEndCount();
+        public long countQuarantinesEndedByWallClock() {
+            return delegate.countQuarantinesEndedByWallClock();
         }
     }
 }

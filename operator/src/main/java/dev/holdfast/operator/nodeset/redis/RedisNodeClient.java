@@ -56,7 +56,7 @@ public final class RedisNodeClient implements NodeClient, AutoCloseable {
     /** The quarantine monitor of each node set. */
     private final Map<MonitorKey, SharedQuarantine> quarantineMonitors = new HashMap<>();
 
-    private final LongAdder wallClockQuarantineEndCounter = new LongAdder();
+    private final LongAdder quarantinesEndedByWallClock = new LongAdder();
 
     /** Creates a client that connects to the addresses in each node set. */
     public RedisNodeClient() {
@@ -172,13 +172,13 @@ public final class RedisNodeClient implements NodeClient, AutoCloseable {
     }
 
     private SharedQuarantine newQuarantineMonitor(RedisNodeSet set, Credentials credentials) {
-        IntConsumer count = set.getSpec().external() == null ? wallClockQuarantineEndCounter::add : _ -> {};
+        IntConsumer count = set.getSpec().external() == null ? quarantinesEndedByWallClock::add : _ -> {};
         return new SharedQuarantine(toEngineNodeSet(set, credentials), resolver.resolverFor(set), count);
     }
 
     @Override
-    public long wallClockQuarantineEndCount() {
-        return wallClockQuarantineEndCounter.sum();
+    public long countQuarantinesEndedByWallClock() {
+        return quarantinesEndedByWallClock.sum();
     }
 
     /** The key of a quarantine monitor. If a set's addresses or credentials change, its monitor is replaced. */

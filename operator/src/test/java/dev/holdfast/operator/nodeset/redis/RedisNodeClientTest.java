@@ -196,9 +196,9 @@ class RedisNodeClientTest {
 
             // No other node can be read. The recovery counts once, however long the set stays watched.
             nodes.watchQuarantine(set, Set.of(set.getMetadata().getUid()), _ -> Optional.empty(), login);
-            assertThat(nodes.wallClockQuarantineEndCount()).isEqualTo(1);
+            assertThat(nodes.countQuarantinesEndedByWallClock()).isEqualTo(1);
             nodes.watchQuarantine(set, Set.of(), _ -> Optional.empty(), login);
-            assertThat(nodes.wallClockQuarantineEndCount()).isEqualTo(1);
+            assertThat(nodes.countQuarantinesEndedByWallClock()).isEqualTo(1);
         }
     }
 
