@@ -27,7 +27,7 @@ final class Ownership {
     /**
      * Whether the owner is a lock or node set, and the object has a name that the operator would use for that owner.
      */
-    static boolean isExpectedOwner(JsonNode owner, JsonNode resource) {
+    static boolean isObjectNamedAfterOwner(JsonNode owner, JsonNode resource) {
         String name = name(resource);
         String ownerName = owner.path("name").asText();
         // The prefix "holdfast-lock-" was used by the earliest operator versions (compatibility format 0).
@@ -40,8 +40,8 @@ final class Ownership {
      * Whether the owner is any lock, or is a node set for which the operator would use this object's name. Users choose
      * the name of a lock's Service, and so of its EndpointSlices.
      */
-    static boolean isExpectedOwnerOrAnyLock(JsonNode owner, JsonNode resource) {
-        return isLock(owner) || isExpectedOwner(owner, resource);
+    static boolean isOwnedByLockOrNamedAfterNodeSet(JsonNode owner, JsonNode resource) {
+        return isLock(owner) || isObjectNamedAfterOwner(owner, resource);
     }
 
     static boolean isLock(JsonNode owner) {

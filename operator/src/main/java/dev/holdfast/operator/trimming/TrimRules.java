@@ -84,13 +84,13 @@ final class TrimRules {
     private static final Fields OWNER_REFERENCE_FIELDS = fields().with(OBJECT_NAME_SHAPE, "name")
             .with(SHORT_SCALAR, "apiVersion", "kind", "uid", "controller", "blockOwnerDeletion");
 
-    private static final Shape CONTROLLER_OWNER_ONLY = items(1, OWNER_REFERENCE_FIELDS)
+    private static final Shape CONTROLLER_OWNER_REFERENCE_SHAPE = items(1, OWNER_REFERENCE_FIELDS)
             .where((owner, _) -> owner.path("controller").asBoolean());
 
     private static final Fields HOLDFAST_PREFIXED_FIELDS =
             fields().andOtherFields(HOLDFAST_KEY_PATTERN.asMatchPredicate());
 
-    private static final Fields KEPT_ANNOTATIONS = HOLDFAST_PREFIXED_FIELDS
+    private static final Fields ANNOTATIONS_KEPT_IN_CACHE = HOLDFAST_PREFIXED_FIELDS
             .with(scalar(16 * KIB), "holdfast.dev/rotate-credentials")
             .with(OBJECT_NAME_SHAPE, "holdfast.dev/older-sidecar")
             .with(
@@ -100,7 +100,7 @@ final class TrimRules {
                     "holdfast.dev/moves",
                     "holdfast.dev/longest-lease");
 
-    private static final Fields KEPT_LABELS = HOLDFAST_PREFIXED_FIELDS.with(
+    private static final Fields LABELS_KEPT_IN_CACHE = HOLDFAST_PREFIXED_FIELDS.with(
             SHORT_SCALAR,
             Labels.MANAGED_BY,
             Labels.NODE_SET,
@@ -167,7 +167,7 @@ final class TrimRules {
             Map.entry(
                     "endpointslices",
                     serverSideApplyRule(
-                                    Ownership::isExpectedOwnerOrAnyLock,
+                                    Ownership::isOwnedByLockOrNamedAfterNodeSet,
                                     API_STATUS_FIELDS
                                             .with(SHORT_SCALAR, "addressType")
                                             .with(ANY_VALUE, "endpoints", "ports"),
@@ -176,7 +176,7 @@ final class TrimRules {
             Map.entry(
                     "rolebindings",
                     serverSideApplyRule(
-                                    Ownership::isExpectedOwner,
+                                    Ownership::isObjectNamedAfterOwner,
                                     API_STATUS_FIELDS.with(ANY_VALUE, "roleRef", "subjects"),
                                     8 * KIB)
                             .alsoCaching(Ownership::isOrphanedLockObject)),
@@ -185,20 +185,20 @@ final class TrimRules {
                     // Keep all labels, because users add their own with podLabels. Otherwise the cached StatefulSet
                     // would never match the desired one.
                     serverSideApplyRule(
-                                    Ownership::isExpectedOwner,
+                                    Ownership::isObjectNamedAfterOwner,
                                     statefulSetFields(),
-                                    KEPT_LABELS.andOtherFields(),
-                                    KEPT_ANNOTATIONS,
+                                    LABELS_KEPT_IN_CACHE.andOtherFields(),
+                                    ANNOTATIONS_KEPT_IN_CACHE,
                                     48 * KIB)
                             .alsoCaching(Ownership::isAdoptableRedisStatefulSet)),
             Map.entry(
                     "networkpolicies",
-                    serverSideApplyRule(Ownership::isExpectedOwner, API_STATUS_FIELDS.with(ANY_VALUE, "spec"), 8 * KIB)
+                    serverSideApplyRule(Ownership::isObjectNamedAfterOwner, API_STATUS_FIELDS.with(ANY_VALUE, "spec"), 8 * KIB)
                             .alsoCaching(Ownership::isOrphanedNodeSetObject)),
             Map.entry(
                     "poddisruptionbudgets",
                     serverSideApplyRule(
-                                    Ownership::isExpectedOwner,
+                                    Ownership::isObjectNamedAfterOwner,
                                     API_STATUS_FIELDS
                                             .with(ANY_VALUE, "spec")
                                             .with(fields().with(SHORT_SCALAR, "disruptionsAllowed"), "status"),
@@ -318,7 +318,7 @@ final class TrimRules {
                         ? SHORT_SCALAR
                         : HOLDFAST_PREFIXED_FIELDS.shapeOf(key, pod));
         Fields metadata = IDENTITY_FIELDS
-                .with(CONTROLLER_OWNER_ONLY, "ownerReferences")
+                .with(CONTROLLER_OWNER_REFERENCE_SHAPE, "ownerReferences")
                 .with(
                         labels.with(
                                 SHORT_SCALAR, Labels.NODE_SET, Labels.EXCLUDE_FROM_BACKUP, "controller-revision-hash"),
@@ -461,7 +461,7 @@ final class TrimRules {
     private static Resource secretShape() {
         Shape owner = items(1, OWNER_REFERENCE_FIELDS)
                 .where((it, secret) ->
-                        Ownership.isExpectedOwner(it, secret) || Ownership.isClusterRedisCredentialsSecret(secret));
+                        Ownership.isObjectNamedAfterOwner(it, secret) || Ownership.isClusterRedisCredentialsSecret(secret));
         // Truncate an oversized lock configuration instead of dropping it. If it seemed absent, the operator could move
         // the lock to other Redis nodes while pods still use the old ones. The truncated text names no Redis nodes, so
         // the lock instead waits until its pods are gone.
@@ -486,15 +486,15 @@ final class TrimRules {
     private static KindRule serviceRule() {
         // Keep all annotations of a Redis node's Service, because users choose them for a node that other clusters
         // reach.
-        Fields ofNode = KEPT_ANNOTATIONS.andOtherFields();
+        Fields ofNode = ANNOTATIONS_KEPT_IN_CACHE.andOtherFields();
         Shape annotations = new Fields(
                 Map.of(),
                 (key, service) ->
-                        (Ownership.hasRedisNodeName(service) ? ofNode : KEPT_ANNOTATIONS).shapeOf(key, service));
+                        (Ownership.hasRedisNodeName(service) ? ofNode : ANNOTATIONS_KEPT_IN_CACHE).shapeOf(key, service));
         Resource shape = serverSideApplyRule(
-                        Ownership::isExpectedOwnerOrAnyLock,
+                        Ownership::isOwnedByLockOrNamedAfterNodeSet,
                         API_STATUS_FIELDS.with(ANY_VALUE, "spec"),
-                        KEPT_LABELS,
+                        LABELS_KEPT_IN_CACHE,
                         annotations,
                         8 * KIB)
                 .shape();
@@ -581,7 +581,7 @@ final class TrimRules {
      */
     private static Fields workloadFields() {
         Fields metadata = IDENTITY_FIELDS
-                .with(CONTROLLER_OWNER_ONLY, "ownerReferences")
+                .with(CONTROLLER_OWNER_REFERENCE_SHAPE, "ownerReferences")
                 .with(fields().with(SHORT_SCALAR, "deployment.kubernetes.io/revision"), "annotations");
         Fields template = fields().with(
                         fields().with(fields().with(stringPrefix(64), PodContract.LOCKS_ANNOTATION), "annotations"),
@@ -601,7 +601,7 @@ final class TrimRules {
      */
     private static KindRule serverSideApplyRule(
             BiPredicate<JsonNode, JsonNode> ownerFilter, Fields content, int budgetBytes) {
-        return serverSideApplyRule(ownerFilter, content, KEPT_LABELS, KEPT_ANNOTATIONS, budgetBytes);
+        return serverSideApplyRule(ownerFilter, content, LABELS_KEPT_IN_CACHE, ANNOTATIONS_KEPT_IN_CACHE, budgetBytes);
     }
 
     private static KindRule serverSideApplyRule(
@@ -634,8 +634,8 @@ final class TrimRules {
 
     private static Fields metadataFields(Shape owner) {
         return IDENTITY_FIELDS
-                .with(KEPT_LABELS, "labels")
-                .with(KEPT_ANNOTATIONS, "annotations")
+                .with(LABELS_KEPT_IN_CACHE, "labels")
+                .with(ANNOTATIONS_KEPT_IN_CACHE, "annotations")
                 .with(owner, "ownerReferences");
     }
 

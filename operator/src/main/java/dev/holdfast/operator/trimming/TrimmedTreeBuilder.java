@@ -78,7 +78,7 @@ final class TrimmedTreeBuilder implements JsonScanner.TokenHandler {
     @Override
     public void startContainer(boolean isObject) {
         Shape shape = nextShape;
-        if (skipDepth > 0 || shape == null || !tryReserveBudget(shape, 0)) {
+        if (skipDepth > 0 || shape == null || !tryChargeValueToSizeBudget(shape, 0)) {
             skipDepth++;
             return;
         }
@@ -190,7 +190,7 @@ final class TrimmedTreeBuilder implements JsonScanner.TokenHandler {
         if (openContainers.isEmpty()) {
             throw new IllegalStateException("the answer is no JSON object");
         }
-        if (nextShape != null && tryReserveBudget(nextShape, size)) {
+        if (nextShape != null && tryChargeValueToSizeBudget(nextShape, size)) {
             addToParent(value);
             dropItemIfRejected(remainingBudgetBytes, truncatedFields.contains(topLevelField));
         }
@@ -201,7 +201,7 @@ final class TrimmedTreeBuilder implements JsonScanner.TokenHandler {
      * Charges the next value to the size budget, if its shape has no limit of its own. Returns false, and records a
      * truncation, if the value is too large or nested too deeply.
      */
-    private boolean tryReserveBudget(Shape shape, int size) {
+    private boolean tryChargeValueToSizeBudget(Shape shape, int size) {
         if (!(shape instanceof AnyValue)) {
             return true;
         }
