@@ -256,7 +256,7 @@ final class ReconcileLoops implements AutoCloseable {
      * writes nothing.
      */
     boolean areCachesForRoutingCurrent() {
-        return areCachesFilled && !isClosed.get() && watchTracker.areHolderRoutingWatchesCurrent();
+        return areCachesFilled && !isClosed.get() && watchTracker.areWatchesForRoutingCurrent();
     }
 
     private boolean awaitCachesForRouting() {

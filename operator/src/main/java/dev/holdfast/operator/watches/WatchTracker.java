@@ -37,7 +37,7 @@ public final class WatchTracker {
      * Matches the watches that are needed to route traffic to the holders. A broken watch of any other kind must not
      * stop the routing.
      */
-    private static final Pattern HOLDER_ROUTING_WATCH_PATHS =
+    private static final Pattern WATCH_PATHS_NEEDED_FOR_ROUTING =
             Pattern.compile(".*/(distributedlocks|pods|services|endpointslices)");
 
     private final LongSupplier nanoClock;
@@ -122,9 +122,9 @@ public final class WatchTracker {
     /**
      * Whether the watches that are needed to route traffic to the holders have responded within the last six seconds.
      */
-    public synchronized boolean areHolderRoutingWatchesCurrent() {
+    public synchronized boolean areWatchesForRoutingCurrent() {
         return staleWatches()
-                .noneMatch(it -> HOLDER_ROUTING_WATCH_PATHS.matcher(it.path).matches());
+                .noneMatch(it -> WATCH_PATHS_NEEDED_FOR_ROUTING.matcher(it.path).matches());
     }
 
     /**
@@ -132,7 +132,7 @@ public final class WatchTracker {
      * route traffic to the lock holders.
      */
     public synchronized boolean haveDeliveredEventsUpTo(long timeNanos) {
-        return areHolderRoutingWatchesCurrent()
+        return areWatchesForRoutingCurrent()
                 && watches.stream().allMatch(it -> it.eventsDeliveredUpToNanos - timeNanos >= 0 || it.isStale());
     }
 
@@ -148,7 +148,7 @@ public final class WatchTracker {
             log.atWarn()
                     .addKeyValue("paths", String.join(",", paths))
                     .log("these watches do not respond, so this replica "
-                            + (areHolderRoutingWatchesCurrent()
+                            + (areWatchesForRoutingCurrent()
                                     ? "only shows and routes to the holders"
                                     : "changes nothing")
                             + "; check the API server's log, and the operator's rights");

@@ -102,7 +102,7 @@ class WatchTrackerTest {
         pods.confirmDeliveredUpTo(now);
 
         assertThat(watchTracker.areCurrent()).isFalse();
-        assertThat(watchTracker.areHolderRoutingWatchesCurrent()).isEqualTo(canRoute);
+        assertThat(watchTracker.areWatchesForRoutingCurrent()).isEqualTo(canRoute);
         assertThat(watchTracker.haveDeliveredEventsUpTo(now)).isEqualTo(canRoute);
     }
 }

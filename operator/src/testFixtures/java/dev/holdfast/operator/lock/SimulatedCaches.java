@@ -79,7 +79,7 @@ final class SimulatedCaches {
     boolean canRoute() {
         return world.bug() == PlantedBug.WAITS_FOR_ALL_WATCHES
                 ? watchTracker.areCurrent()
-                : watchTracker.areHolderRoutingWatchesCurrent();
+                : watchTracker.areWatchesForRoutingCurrent();
     }
 
     /** Delivers the events of the watches that work. Returns whether one starts a reconciliation, which a new status does not. */
