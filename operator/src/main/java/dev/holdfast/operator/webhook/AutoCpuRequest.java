@@ -69,7 +69,7 @@ final class AutoCpuRequest {
      * sidecar used up the rest of that request, a reinvocation would mistake it for one that the API server defaulted,
      * and would raise it.
      */
-    static Container withAutoCpuRequestMarkerEnvVar(Pod pod, Container sidecar) {
+    static Container withEnvVarMarkingCpuRequestAsAutomatic(Pod pod, Container sidecar) {
         return CPU.requestIn(sidecar.getResources())
                 .filter(_ ->
                         !hasRequestAnnotation(pod) && !new PodLevelResources(pod.getSpec(), CPU).hasExplicitRequest())
@@ -95,7 +95,7 @@ final class AutoCpuRequest {
         long old = present.orElseThrow();
         PodLevelResources budget = new PodLevelResources(pod.getSpec(), CPU);
         long maxRequest = Math.min(
-                old + budget.remainingRequestBudgetForSidecars(),
+                old + budget.amountThatSidecarsMayStillRequest(),
                 CPU.limitIn(sidecar.getResources()).orElse(MAX_REQUEST_MILLICORES));
         long request = Math.min(maxRequest, computeRequest(pod.getSpec(), old, lockMillicores));
         if (request <= old) {

@@ -149,10 +149,10 @@ final class PodInjector {
             ResourceRequirements resources = SidecarResources.of(pod, configured, ranges);
             sidecar.setResources(resources);
             if (isAuto) {
-                sidecar = AutoCpuRequest.withAutoCpuRequestMarkerEnvVar(pod, sidecar);
+                sidecar = AutoCpuRequest.withEnvVarMarkingCpuRequestAsAutomatic(pod, sidecar);
             }
             if (start == Start.WhenHeld && settings.addsWaitContainer()) {
-                sidecar = WaitContainer.withStartGateAnnotationAsEnvVar(sidecar);
+                sidecar = WaitContainer.withMayStartAnnotationAsEnvVar(sidecar);
                 wait = Optional.of(WaitContainer.of(
                         sidecar, ports, SidecarResources.forWaitContainer(pod.getSpec(), resources, ranges)));
             }
@@ -170,7 +170,7 @@ final class PodInjector {
         present.flatMap(SidecarVolumes::legacyLeaseStateVolume).ifPresent(volumes::add);
         Optional<StopOnLoss> stop = StopOnLoss.of(pod, ports);
         if (stop.isPresent()) {
-            sidecar = stop.get().withContainerStopDurationEnvVar(sidecar);
+            sidecar = stop.get().withEnvVarForTimeToStopContainers(sidecar);
             patch.addAll(stop.get().buildPatch());
         }
         patch.addAll(new EnvVarInjector(ports, new ProxyBypass(lookup, namespace)).buildPatch(pod.getSpec()));

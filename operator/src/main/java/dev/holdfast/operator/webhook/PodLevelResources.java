@@ -21,7 +21,7 @@ record PodLevelResources(PodSpec pod, ComputeResource resource) {
     }
 
     /** Returns how much more the pod's sidecars may request without exceeding the pod-level resources. */
-    long remainingRequestBudgetForSidecars() {
+    long amountThatSidecarsMayStillRequest() {
         Optional<Long> ceiling =
                 isRequestDefaulted() ? resource.limitIn(pod.getResources()) : resource.requestIn(pod.getResources());
         return ceiling.map(amount -> Math.max(0, amount - effectiveContainerRequest()))
@@ -37,7 +37,7 @@ record PodLevelResources(PodSpec pod, ComputeResource resource) {
     Optional<PatchOperation> requestIncreasePatch(long sidecarIncrease, long waitContainerRequest) {
         long present = effectiveContainerRequest();
         long more = Math.min(
-                remainingRequestBudgetForSidecars(), sidecarIncrease + Math.max(0, waitContainerRequest - present));
+                amountThatSidecarsMayStillRequest(), sidecarIncrease + Math.max(0, waitContainerRequest - present));
         return isRequestDefaulted() && more > 0
                 ? Optional.of(new PatchOperation(
                         "/spec/resources/requests/" + resource.resourceName, resource.format(present + more)))

@@ -24,7 +24,7 @@ sealed interface ReviewMemoryEstimate {
     /**
      * The JSON nesting depth of an entry in a pod spec's list, such as a container: review, request, pod, spec, list.
      */
-    int POD_SPEC_LIST_ENTRY_JSON_DEPTH = 5;
+    int JSON_DEPTH_OF_POD_SPEC_LIST_ENTRIES = 5;
 
     /** Heap bytes for each byte of the body: the raw bytes, the parser's characters and the resulting strings. */
     int HEAP_BYTES_PER_BODY_BYTE = 5;
@@ -52,7 +52,7 @@ sealed interface ReviewMemoryEstimate {
             } else if (next == '"') {
                 inString = true;
             } else if (next == '{' || next == '[') {
-                entries += depth == POD_SPEC_LIST_ENTRY_JSON_DEPTH ? 1 : 0;
+                entries += depth == JSON_DEPTH_OF_POD_SPEC_LIST_ENTRIES ? 1 : 0;
                 depth++;
                 memoryBytes += HEAP_BYTES_PER_OBJECT;
             } else if (next == '}' || next == ']') {

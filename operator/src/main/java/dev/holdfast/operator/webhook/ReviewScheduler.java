@@ -23,7 +23,7 @@ final class ReviewScheduler {
     private static final Logger log = LoggerFactory.getLogger("dev.holdfast.operator.webhook.Reviews");
 
     /** The estimated memory above which a review counts as large. A typical pod's review needs a tenth of this. */
-    private static final long LARGE_REVIEW_MEMORY_THRESHOLD_BYTES = 1L << 20;
+    private static final long MEMORY_BYTES_ABOVE_WHICH_REVIEW_IS_LARGE = 1L << 20;
 
     private final Vertx vertx;
     private final AdmissionHandler handler;
@@ -31,7 +31,7 @@ final class ReviewScheduler {
     /** Large reviews have their own queue and budget, so that they do not delay typical pods. */
     private final ReviewQueue largeReviews = new ReviewQueue(8, ReviewMemoryEstimate.MAX_MEMORY_BYTES);
 
-    private final ReviewQueue smallReviews = new ReviewQueue(64, 8 * LARGE_REVIEW_MEMORY_THRESHOLD_BYTES);
+    private final ReviewQueue smallReviews = new ReviewQueue(64, 8 * MEMORY_BYTES_ABOVE_WHICH_REVIEW_IS_LARGE);
 
     ReviewScheduler(Vertx vertx, AdmissionHandler handler) {
         this.vertx = vertx;
@@ -43,7 +43,7 @@ final class ReviewScheduler {
         assert Context.isOnEventLoopThread();
         switch (ReviewMemoryEstimate.of(exchange.peekBody())) {
             case ReviewMemoryEstimate.Accepted(long memoryBytes) ->
-                (memoryBytes > LARGE_REVIEW_MEMORY_THRESHOLD_BYTES ? largeReviews : smallReviews)
+                (memoryBytes > MEMORY_BYTES_ABOVE_WHICH_REVIEW_IS_LARGE ? largeReviews : smallReviews)
                         .submit(new PendingReview(exchange, memoryBytes));
             case ReviewMemoryEstimate.Rejected(String reason) -> exchange.reject(400, reason);
         }

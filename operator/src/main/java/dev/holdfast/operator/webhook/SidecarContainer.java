@@ -17,7 +17,7 @@ import java.util.Optional;
 final class SidecarContainer {
     private static final long ROOT_UID = 0;
     private static final long NON_ROOT_UID = 65_532;
-    private static final int MANY_ELECTIONS_JVM_PROFILE_THRESHOLD = 10;
+    private static final int MIN_ELECTIONS_FOR_LARGER_JVM_PROFILE = 10;
 
     // This template is shared. Copy it before making changes.
     private static final Container TEMPLATE = Serialization.unmarshal(
@@ -91,7 +91,7 @@ final class SidecarContainer {
     static Container withJvmOptionsForElections(Container sidecar, int electionCount) {
         return new ContainerBuilder(sidecar)
                 .withWorkingDir("/app/profiles/"
-                        + (electionCount < MANY_ELECTIONS_JVM_PROFILE_THRESHOLD ? "elections" : "many-elections"))
+                        + (electionCount < MIN_ELECTIONS_FOR_LARGER_JVM_PROFILE ? "elections" : "many-elections"))
                 .build();
     }
 

@@ -137,7 +137,7 @@ final class SidecarResources {
                         .or(() -> limitFromAnnotation.map(AnnotatedAmount::amount))
                         .or(() -> limitRangeConstraints.maxRatioThousandths().map(_ -> resource.fallbackLimit))
                         .map(amount -> Math.min(
-                                amount, new PodLevelResources(pod, resource).remainingRequestBudgetForSidecars())));
+                                amount, new PodLevelResources(pod, resource).amountThatSidecarsMayStillRequest())));
         if (wanted.isEmpty()) {
             return;
         }
@@ -225,7 +225,7 @@ final class SidecarResources {
             List<LimitRange> ranges) {
         List<String> warnings = new ArrayList<>();
         for (ComputeResource resource : ComputeResource.values()) {
-            long room = new PodLevelResources(pod.getSpec(), resource).remainingRequestBudgetForSidecars();
+            long room = new PodLevelResources(pod.getSpec(), resource).amountThatSidecarsMayStillRequest();
             long usual = Math.min(
                     resource.requestIn(chartResources).orElse(0L),
                     resource.limitIn(sidecarResources).orElse(ComputeResource.UNLIMITED));

@@ -52,7 +52,7 @@ final class SidecarVolumes {
         sources.add(podLabelsProjection());
         locks.stream().filter(lock -> !lock.isMutex()).forEach(lock -> sources.add(resignAnnotationProjection(lock)));
         if (start == Start.WhenHeld) {
-            sources.add(startWhenHeldMarkerFileProjection());
+            sources.add(projectFileMarkingPodAsStartWhenHeld());
         }
         return List.of(
                 volume(PodContract.SIDECAR, sources),
@@ -179,7 +179,7 @@ final class SidecarVolumes {
      * made by {@code kubectl debug} may lose its annotations and its sidecar, but keeps its volumes. The admission
      * policy {@code holdfast-pod-mistakes} uses this entry to reject such a copy.
      */
-    private static VolumeProjection startWhenHeldMarkerFileProjection() {
+    private static VolumeProjection projectFileMarkingPodAsStartWhenHeld() {
         return new VolumeProjectionBuilder()
                 .withNewDownwardAPI()
                 .addNewItem()

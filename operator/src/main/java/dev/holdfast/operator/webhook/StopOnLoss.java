@@ -43,7 +43,7 @@ final class StopOnLoss {
      * The longest time from the last successful probe until the kubelet acts: the failed probes, the last one's
      * timeout, and a margin.
      */
-    private static final long MAX_PROBE_FAILURE_DETECTION_SECONDS = PROBE_FAILURE_THRESHOLD + 1 + 2;
+    private static final long MAX_SECONDS_TO_DETECT_PROBE_FAILURE = PROBE_FAILURE_THRESHOLD + 1 + 2;
 
     /** The kubelet waits at least this long after SIGTERM, also if a preStop hook has used up the grace period. */
     private static final long MIN_TERMINATION_GRACE_SECONDS = 2;
@@ -119,7 +119,7 @@ final class StopOnLoss {
                     + " which Jobs and single pods allow");
         }
         if (existingSidecarIndex().isPresent()
-                && existingStopDurationEnvVarIndex().isEmpty()) {
+                && indexOfEnvVarForTimeToStopContainers().isEmpty()) {
             return Optional.of(
                     "the pod is a copy of one without that annotation; remove the init container \"holdfast\" from the copy");
         }
@@ -144,7 +144,7 @@ final class StopOnLoss {
     private Optional<String> findIncompatibilityIn(Container container) {
         if (container.getLivenessProbe() != null
                 && !livenessProbe.equals(container.getLivenessProbe())
-                && !(existingStopDurationEnvVarIndex().isPresent()
+                && !(indexOfEnvVarForTimeToStopContainers().isPresent()
                         && IstioCompatibility.isRewrittenProbe(livenessProbe, container))) {
             return Optional.of(
                     "a livenessProbe, and Holdfast needs that place for its own; use appHealth of the lock instead");
@@ -200,7 +200,7 @@ final class StopOnLoss {
      * takes a second to notice each exit.
      */
     private long maxSecondsToStopContainers(long gracePeriodSeconds) {
-        return MAX_PROBE_FAILURE_DETECTION_SECONDS
+        return MAX_SECONDS_TO_DETECT_PROBE_FAILURE
                 + pod.getContainers().stream()
                         .mapToLong(container ->
                                 1 + gracePeriodSeconds + (hasPreStop(container) ? MIN_TERMINATION_GRACE_SECONDS : 0))
@@ -221,7 +221,7 @@ final class StopOnLoss {
      * Returns the sidecar with an environment variable that says how long stopping the pod's containers can take. The
      * sidecar passes their liveness probes only while its locks remain valid for at least that long.
      */
-    Container withContainerStopDurationEnvVar(Container sidecar) {
+    Container withEnvVarForTimeToStopContainers(Container sidecar) {
         return new ContainerBuilder(sidecar)
                 .addToEnv(new EnvVar(SidecarVariables.STOP_WITHIN, maxSecondsToStopContainers() + "s", null))
                 .build();
@@ -238,7 +238,7 @@ final class StopOnLoss {
                 patch.add(new PatchOperation("/spec/containers/" + i + "/livenessProbe", livenessProbe));
             }
         }
-        existingStopDurationEnvVarIndex().ifPresent(variable -> {
+        indexOfEnvVarForTimeToStopContainers().ifPresent(variable -> {
             int sidecar = existingSidecarIndex().orElseThrow();
             String time = maxSecondsToStopContainers() + "s";
             if (!time.equals(existingSidecarEnv().get(variable).getValue())) {
@@ -260,7 +260,7 @@ final class StopOnLoss {
         return index.isPresent() ? pod.getInitContainers().get(index.getAsInt()).getEnv() : List.of();
     }
 
-    private OptionalInt existingStopDurationEnvVarIndex() {
+    private OptionalInt indexOfEnvVarForTimeToStopContainers() {
         List<EnvVar> environment = existingSidecarEnv();
         return IntStream.range(0, environment.size())
                 .filter(i ->

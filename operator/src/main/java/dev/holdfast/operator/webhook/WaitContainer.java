@@ -70,9 +70,9 @@ final class WaitContainer {
      * Returns the sidecar with a variable that holds the {@code holdfast.dev/may-start} value that the kubelet saw when
      * it started the sidecar.
      */
-    static Container withStartGateAnnotationAsEnvVar(Container sidecar) {
+    static Container withMayStartAnnotationAsEnvVar(Container sidecar) {
         return new ContainerBuilder(sidecar)
-                .addToEnv(envVarFromStartGateAnnotation())
+                .addToEnv(envVarFromMayStartAnnotation())
                 .build();
     }
 
@@ -113,7 +113,7 @@ final class WaitContainer {
             List<VolumeMount> mounts = containers.get(i).getVolumeMounts();
             if (mounts.stream().noneMatch(mount -> START_GATE_VOLUME.equals(mount.getName()))) {
                 String path = "/spec/containers/" + i;
-                patch.add(new PatchOperation(path + "/env/0", envVarFromStartGateAnnotation()));
+                patch.add(new PatchOperation(path + "/env/0", envVarFromMayStartAnnotation()));
                 patch.add(
                         mounts.isEmpty()
                                 ? new PatchOperation(path + "/volumeMounts", List.of(startGateMount()))
@@ -123,7 +123,7 @@ final class WaitContainer {
         return patch;
     }
 
-    private static EnvVar envVarFromStartGateAnnotation() {
+    private static EnvVar envVarFromMayStartAnnotation() {
         return new EnvVarBuilder()
                 .withName(SidecarVariables.MAY_START)
                 .withNewValueFrom()
