@@ -55,10 +55,10 @@ final class Attempt {
     private final long[] grantedTokens;
     private final List<NodeFault> nodeFaults = new ArrayList<>(0);
     private final Tick startedAt;
-    private final BitSet nodesRetriedAfterOwnStaleRecord = new BitSet(0);
+    private final BitSet nodesRetriedAfterReleasingStaleRecord = new BitSet(0);
     private long proposedToken;
     private long chosenFencingToken;
-    private int nodesHeldByOthersCount;
+    private int lockHeldRefusalCount;
 
     /** Whether any node reported that the previous holder did not release the lock gracefully. */
     private boolean wasPreviousReleaseUngraceful;
@@ -153,7 +153,7 @@ final class Attempt {
                 if (claim.releaseIfOwnStaleRecord(node, held.record())) {
                     retryAfterReleasingOwnStaleRecord(node, now);
                 } else {
-                    nodesHeldByOthersCount++;
+                    lockHeldRefusalCount++;
                     votes[node] = Vote.NOT_GRANTED;
                     recordWatch.recordObservation(node, held.record(), held.number(), now);
                 }
@@ -171,10 +171,10 @@ final class Attempt {
      * process's own earlier attempt. The release of that record has just been queued, and reaches the node first.
      */
     private void retryAfterReleasingOwnStaleRecord(int node, Tick now) {
-        if (isOutcomeDecided || nodesRetriedAfterOwnStaleRecord.get(node)) {
+        if (isOutcomeDecided || nodesRetriedAfterReleasingStaleRecord.get(node)) {
             recordNodeFault(node, Vote.NOT_GRANTED, "it still has the entry of an earlier attempt");
         } else {
-            nodesRetriedAfterOwnStaleRecord.set(node);
+            nodesRetriedAfterReleasingStaleRecord.set(node);
             sendAcquire(node, now);
         }
     }
@@ -226,7 +226,7 @@ final class Attempt {
         boolean isReasonKnown = votesCast >= quorum || votesCast + pending < quorum;
         if ((possible < quorum && isReasonKnown) || (votesCast >= quorum && isVoteSplit(possible))) {
             releaseAndRefuse(determineRefusal(votesCast, now), now);
-        } else if (votesCast >= quorum && nodesHeldByOthersCount > 0 && !isOutcomeRecheckScheduled) {
+        } else if (votesCast >= quorum && lockHeldRefusalCount > 0 && !isOutcomeRecheckScheduled) {
             // Check again on a timer, because a node that has just frozen sends no reply that would trigger a check.
             isOutcomeRecheckScheduled = true;
             engine.schedule(CongestionMonitor.UNRESPONSIVE_TIMEOUT_NANOS / 2, () -> {
@@ -242,7 +242,7 @@ final class Attempt {
      */
     private boolean isVoteSplit(int maxPossibleVotes) {
         int unlikely = 0;
-        for (int node = 0; node < votes.length && nodesHeldByOthersCount > 0; node++) {
+        for (int node = 0; node < votes.length && lockHeldRefusalCount > 0; node++) {
             unlikely += votes[node] == Vote.PENDING && engine.isFailing(node) ? 1 : 0;
         }
         return maxPossibleVotes - unlikely < engine.quorum;
@@ -298,7 +298,7 @@ final class Attempt {
         if (votesCast < engine.quorum) {
             return new Acquisition.NoQuorum(votesCast, engine.quorum, List.copyOf(nodeFaults));
         }
-        if (nodesHeldByOthersCount == 0) {
+        if (lockHeldRefusalCount == 0) {
             return new Acquisition.Contended(Duration.ZERO);
         }
         long takeable = recordWatch.nanosUntilAcquirable(waiterId, ignoreObservationsBefore, now);

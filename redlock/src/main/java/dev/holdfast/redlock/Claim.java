@@ -174,7 +174,7 @@ final class Claim {
             Voter voter, @Nullable Acknowledgement[] acknowledgementsByNode, Tick now) {
         boolean cancels = false;
         for (int node = 0; node < acknowledgementsByNode.length; node++) {
-            if (doesWitnessReportServerReplaced(voter, voterIfUnexpired(acknowledgementsByNode[node], now))) {
+            if (doesOtherVoterDisputeServer(voter, voterIfUnexpired(acknowledgementsByNode[node], now))) {
                 acknowledgementsByNode[node] = new Acknowledgement(now, 0, null);
                 cancels = true;
             }
@@ -184,7 +184,7 @@ final class Claim {
 
     private boolean isReplaced(Voter voter, @Nullable Acknowledgement[] acknowledgementsByNode, Tick now) {
         return Arrays.stream(acknowledgementsByNode)
-                .anyMatch(other -> doesWitnessReportServerReplaced(voterIfUnexpired(other, now), voter));
+                .anyMatch(other -> doesOtherVoterDisputeServer(voterIfUnexpired(other, now), voter));
     }
 
     /**
@@ -193,7 +193,7 @@ final class Claim {
      * replaced, so that its list is merely outdated, or if it lists no members because an older version of Holdfast let
      * it vote.
      */
-    private boolean doesWitnessReportServerReplaced(@Nullable Voter witness, @Nullable Voter server) {
+    private boolean doesOtherVoterDisputeServer(@Nullable Voter witness, @Nullable Voter server) {
         if (witness == null || server == null || witness.place() == server.place()) {
             return false;
         }
@@ -327,11 +327,11 @@ final class Claim {
         }
 
         Request firstRequest() {
-            return releaseRequestAfterElapsedNanos(0);
+            return buildReleaseForElapsedNanos(0);
         }
 
         Request retryRequest() {
-            return releaseRequestAfterElapsedNanos(engine.now().leastSince(startedAt));
+            return buildReleaseForElapsedNanos(engine.now().leastSince(startedAt));
         }
 
         /**
@@ -339,7 +339,7 @@ final class Claim {
          * subtracted from {@code keepFor}, so that a retry does not extend it. After one lease duration, the request no
          * longer reserves the lock for the successor, who may be gone.
          */
-        private Request releaseRequestAfterElapsedNanos(long nanos) {
+        private Request buildReleaseForElapsedNanos(long nanos) {
             long keepFor = keepForMillis - nanos / 1_000_000;
             if (keepFor > 0) {
                 return new Request.Keep(slotName, attemptId, keepForEndWallMillis, keepFor, token);

@@ -27,7 +27,7 @@ final class ClaimRegistry {
      * The text in a waiter's id which shows that its application is actively requesting the lock. It comes directly
      * before the holder name, in a part of the id that older versions do not parse.
      */
-    private static final String WAITER_ID_ACTIVE_REQUEST_MARKER = ".asking@";
+    private static final String APP_WANTS_LOCK_MARKER = ".asking@";
 
     /** This process's holder name, which other processes see on the nodes. */
     final String holderName;
@@ -59,7 +59,7 @@ final class ClaimRegistry {
      * The attempt ids of the saved leases that were left for the next process to resume after a restart. This process
      * must never release them.
      */
-    private final Set<String> attemptsLeftToNextProcess = new HashSet<>(0);
+    private final Set<String> attemptIdsToResumeAfterRestart = new HashSet<>(0);
     /** The pending release retries, by node index. */
     private final List<ReleaseRetries> releaseRetriesByNode;
 
@@ -106,16 +106,16 @@ final class ClaimRegistry {
     }
 
     /** Creates the id of a waiter whose application is known to be requesting the lock. */
-    String newRequestingWaiterId(long queuePosition) {
-        return zeroPad(queuePosition) + '.' + newId() + WAITER_ID_ACTIVE_REQUEST_MARKER + holderName;
+    String newIdForWaiterWhoseAppWantsLock(long queuePosition) {
+        return zeroPad(queuePosition) + '.' + newId() + APP_WANTS_LOCK_MARKER + holderName;
     }
 
-    /** Extracts the holder name from an id made by {@link #newRequestingWaiterId}; empty for any other id. */
-    static Optional<String> holderNameIfRequestingWaiter(String waiterId) {
-        int mark = waiterId.indexOf(WAITER_ID_ACTIVE_REQUEST_MARKER);
+    /** Extracts the holder name from an id made by {@link #newIdForWaiterWhoseAppWantsLock}; empty for any other id. */
+    static Optional<String> parseWaiterNameIfAppWantsLock(String waiterId) {
+        int mark = waiterId.indexOf(APP_WANTS_LOCK_MARKER);
         return mark < 0
                 ? Optional.empty()
-                : Optional.of(waiterId.substring(mark + WAITER_ID_ACTIVE_REQUEST_MARKER.length()));
+                : Optional.of(waiterId.substring(mark + APP_WANTS_LOCK_MARKER.length()));
     }
 
     /**
@@ -173,7 +173,7 @@ final class ClaimRegistry {
     /** Leaves an attempt to the next process, which may resume it. This process then never releases it. */
     void leaveToNextProcess(String id) {
         assert engine.inTask();
-        attemptsLeftToNextProcess.add(id);
+        attemptIdsToResumeAfterRestart.add(id);
         unreleasedAttemptIds.remove(id);
         completeDrainIfDone();
     }
@@ -214,15 +214,15 @@ final class ClaimRegistry {
     boolean releaseIfOwnStaleRecord(int node, Lock lock, int slot, LockRecord record) {
         String id = record.attempt();
         Optional<Request> release =
-                releaseRetries(node).pendingRelease(id).or(() -> newReleaseIfOwnEndedAttempt(lock, slot, id));
+                releaseRetries(node).pendingRelease(id).or(() -> buildReleaseForOwnEndedAttempt(lock, slot, id));
         release.ifPresent(request -> engine.send(node, request, _ -> {}));
         return release.isPresent();
     }
 
     /** Builds a release for an ended attempt of this process that has no pending retry; empty for any other attempt. */
-    private Optional<Request> newReleaseIfOwnEndedAttempt(Lock lock, int slot, String id) {
+    private Optional<Request> buildReleaseForOwnEndedAttempt(Lock lock, int slot, String id) {
         boolean isOwn = id.startsWith(processId) || resumedAttemptIds.contains(id);
-        if (!isOwn || unreleasedAttemptIds.contains(id) || attemptsLeftToNextProcess.contains(id)) {
+        if (!isOwn || unreleasedAttemptIds.contains(id) || attemptIdsToResumeAfterRestart.contains(id)) {
             return Optional.empty();
         }
         Departure departure =

@@ -66,7 +66,7 @@ final class ContenderContext {
     }
 
     /** Caches the watch for later contenders, or evicts the cached one if the lock is free on all nodes. */
-    void cacheWatchOrEvictIfFree(String lock, RecordWatch watch) {
+    void cacheWatchUnlessLockIsFree(String lock, RecordWatch watch) {
         if (watch.isTakenOnAnyNode()) {
             recordWatchesBySlotName.put(lock, watch);
         } else {
@@ -83,7 +83,7 @@ final class ContenderContext {
                 if (reply instanceof Reply.Observed seen) {
                     RecordWatch watch = cachedWatchOrDefault(lock, first);
                     watch.recordObservation(at, seen.record(), seen.number(), engine.now());
-                    cacheWatchOrEvictIfFree(lock, watch);
+                    cacheWatchUnlessLockIsFree(lock, watch);
                 }
             });
         }

@@ -44,8 +44,8 @@ final class Engine {
     private volatile boolean isRequestFlushScheduled;
 
     // Set once, before the first task.
-    private IntConsumer onNodeStatusMayHaveChanged = _ -> {};
-    private Runnable onClose = () -> {};
+    private IntConsumer nodeRecheckHandler = _ -> {};
+    private Runnable closeHandler = () -> {};
 
     // Only engine tasks use the fields below.
     private boolean closed;
@@ -82,13 +82,13 @@ final class Engine {
      * Sets the handler that receives the index of a Redis node whose status should be checked again, for example
      * because it was unreachable or refused to vote.
      */
-    void onNodeStatusMayHaveChanged(IntConsumer task) {
-        onNodeStatusMayHaveChanged = task;
+    void setNodeRecheckHandler(IntConsumer task) {
+        nodeRecheckHandler = task;
     }
 
     /** Sets the handler that runs when the engine closes. */
-    void onClose(Runnable task) {
-        onClose = task;
+    void setCloseHandler(Runnable task) {
+        closeHandler = task;
     }
 
     // Any thread may call these methods.
@@ -168,7 +168,7 @@ final class Engine {
             runAfterTask(() -> nodes.forEach(LockNode::close));
             externalServerTracker.ifPresent(
                     all -> IntStream.range(0, nodeCount()).forEach(all::runDeferredRequests));
-            onClose.run();
+            closeHandler.run();
         }
     }
 
@@ -237,7 +237,7 @@ final class Engine {
     private void sendToExternalNode(
             ExternalServerTracker serverTracker, int node, Request request, Consumer<Reply> onReply) {
         if (serverTracker.deferUntilFirstProbe(node, () -> send(node, request, onReply))) {
-            onNodeStatusMayHaveChanged.accept(node); // Triggers the first probe if the engine has not been started.
+            nodeRecheckHandler.accept(node); // Triggers the first probe if the engine has not been started.
             return;
         }
         Tick sent = now();
@@ -257,7 +257,7 @@ final class Engine {
             run(() -> {
                 congestionMonitor.onReply(node, reply, responseNanos, received);
                 boolean counts =
-                        voter.map(serverTracker::recordVoterAndCheckIfExpected).orElse(true) || !isVote;
+                        voter.map(serverTracker::recordAndVerifyRespondingServer).orElse(true) || !isVote;
                 // A reply from an unexpected server must not count. Report it as Unreachable instead of NoVote, because
                 // that server has executed the request, and the caller must still send it a release.
                 deliverReply(node, counts ? reply : new Reply.Unreachable("another server answered"), onReply);
@@ -268,7 +268,7 @@ final class Engine {
                                         .probeResults()
                                         .probeResultAt(node)
                                         .members())) {
-                    onNodeStatusMayHaveChanged.accept(node);
+                    nodeRecheckHandler.accept(node);
                 }
             });
         });
@@ -317,7 +317,7 @@ final class Engine {
             replyObserver.onReply(node, new Request.Status(look.nonce()), sight.status(), now().mostSince(sent));
             run(() -> {
                 if (!closed) {
-                    recordSeenToken(sight.greatestToken());
+                    updateGreatestSeenToken(sight.greatestToken());
                     onResult.accept(sight);
                 }
             });
@@ -368,18 +368,18 @@ final class Engine {
 
     private void deliverReply(int node, Reply reply, Consumer<Reply> onReply) {
         switch (reply) {
-            case Reply.Granted granted -> recordSeenToken(granted.number());
-            case Reply.Held held -> recordSeenToken(held.number());
-            case Reply.Observed observed -> recordSeenToken(observed.number());
-            case Reply.Overtaken overtaken -> recordSeenToken(overtaken.number());
-            case Reply.Admitted admitted -> recordSeenToken(admitted.max());
-            case Reply.NoVote _, Reply.Unreachable _ -> onNodeStatusMayHaveChanged.accept(node);
+            case Reply.Granted granted -> updateGreatestSeenToken(granted.number());
+            case Reply.Held held -> updateGreatestSeenToken(held.number());
+            case Reply.Observed observed -> updateGreatestSeenToken(observed.number());
+            case Reply.Overtaken overtaken -> updateGreatestSeenToken(overtaken.number());
+            case Reply.Admitted admitted -> updateGreatestSeenToken(admitted.max());
+            case Reply.NoVote _, Reply.Unreachable _ -> nodeRecheckHandler.accept(node);
             case Reply.Done _, Reply.Listed _, Reply.Stale _, Reply.Gone _, Reply.Forgotten _ -> {}
         }
         onReply.accept(reply);
     }
 
-    private void recordSeenToken(long token) {
+    private void updateGreatestSeenToken(long token) {
         assert inTask();
         greatestSeenToken = Math.max(greatestSeenToken, token);
     }
@@ -390,7 +390,7 @@ final class Engine {
      */
     long nextProposedToken() {
         long hint = rules.proposedToken(greatestSeenToken, environment.wallMicros());
-        recordSeenToken(hint);
+        updateGreatestSeenToken(hint);
         return hint;
     }
 }

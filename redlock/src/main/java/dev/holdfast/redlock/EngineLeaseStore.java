@@ -31,7 +31,7 @@ final class EngineLeaseStore {
     private final Engine engine;
 
     /** For each saved lease that is held, a function that renews it. */
-    private final Map<LeaseFile.FileEntry, Supplier<CompletableFuture<?>>> renewersByEntry = new ConcurrentHashMap<>();
+    private final Map<LeaseFile.FileEntry, Supplier<CompletableFuture<?>>> renewCallbacksByFileEntry = new ConcurrentHashMap<>();
 
     // What earlier processes saved for this engine, by slot: leases that can be resumed, and calls of {@link
     // Lease#releaseAndKeep} that may not have finished.
@@ -117,15 +117,15 @@ final class EngineLeaseStore {
 
     /** Registers the function that {@link #renewAll} calls to renew the held lease in this file entry. */
     void addRenewer(LeaseFile.FileEntry fileEntry, Supplier<CompletableFuture<?>> renewal) {
-        renewersByEntry.put(fileEntry, renewal);
+        renewCallbacksByFileEntry.put(fileEntry, renewal);
     }
 
     void removeRenewer(LeaseFile.FileEntry fileEntry) {
-        renewersByEntry.remove(fileEntry);
+        renewCallbacksByFileEntry.remove(fileEntry);
     }
 
     CompletableFuture<Void> renewAll() {
         return CompletableFuture.allOf(
-                renewersByEntry.values().stream().map(Supplier::get).toArray(CompletableFuture[]::new));
+                renewCallbacksByFileEntry.values().stream().map(Supplier::get).toArray(CompletableFuture[]::new));
     }
 }

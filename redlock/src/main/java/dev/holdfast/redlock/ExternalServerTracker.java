@@ -92,7 +92,7 @@ final class ExternalServerTracker {
     }
 
     /** Records which server sent a reply, and returns whether it is the one whose votes this process counts. */
-    boolean recordVoterAndCheckIfExpected(Voter voter) {
+    boolean recordAndVerifyRespondingServer(Voter voter) {
         AddressState addressState = addressStatesByNode.get(voter.place());
         addressState.lastVoter = Optional.of(voter);
         return rules.isSameServer(addressState.acceptedServerGeneration, voter.generation());

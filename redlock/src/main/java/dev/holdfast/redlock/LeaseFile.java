@@ -45,12 +45,12 @@ final class LeaseFile {
 
     private static final long MAGIC = 0x484f4c4446415354L;
     private static final int HEADER_VERSION_OFFSET = 8;
-    private static final int HEADER_VALID_CELL_MARKER_OFFSET = 12;
+    private static final int CELL_MARKER_OFFSET_IN_HEADER = 12;
     private static final int HEADER_CLOCK_ID_OFFSET = 20;
 
     private static final int CELL_CHECKSUM_OFFSET = 8;
     private static final int CELL_LENGTH_OFFSET = 12;
-    private static final int CELL_RECORD_ID_OFFSET = 16;
+    private static final int RECORD_ID_OFFSET_IN_CELL = 16;
     private static final int CELL_WRITE_NUMBER_OFFSET = 24;
     private static final int CELL_PAYLOAD_OFFSET = 32;
 
@@ -77,7 +77,7 @@ final class LeaseFile {
     private ByteBuffer content;
     private int endOfCellsOffset = CELL_ALIGNMENT_BYTES;
     private long writeCount;
-    private boolean hasReportedFull;
+    private boolean hasWarnedThatFileIsFull;
     private volatile boolean closed;
 
     /** The storage behind the file. */
@@ -116,7 +116,7 @@ final class LeaseFile {
         this.content = storage.growTo(INITIAL_FILE_BYTES);
         content.putLong(0, MAGIC)
                 .putInt(HEADER_VERSION_OFFSET, FORMAT_VERSION)
-                .putLong(HEADER_VALID_CELL_MARKER_OFFSET, this.validCellMarker)
+                .putLong(CELL_MARKER_OFFSET_IN_HEADER, this.validCellMarker)
                 .put(HEADER_CLOCK_ID_OFFSET, clockId, 0, CLOCK_ID_BYTES);
         storage.onWritten(0, CELL_ALIGNMENT_BYTES);
     }
@@ -132,7 +132,7 @@ final class LeaseFile {
             warningLog.accept("the saved leases are ignored: " + headerProblem);
             return List.of();
         }
-        long validCellMarker = file.getLong(HEADER_VALID_CELL_MARKER_OFFSET);
+        long validCellMarker = file.getLong(CELL_MARKER_OFFSET_IN_HEADER);
         CRC32C checksum = new CRC32C();
         Map<Long, byte[]> records = new TreeMap<>();
         Map<Long, Long> writes = new HashMap<>();
@@ -142,7 +142,7 @@ final class LeaseFile {
                     && length >= 0
                     && length <= file.capacity() - at - CELL_PAYLOAD_OFFSET
                     && file.getInt(at + CELL_CHECKSUM_OFFSET) == cellChecksum(checksum, file, at, length);
-            long record = file.getLong(at + CELL_RECORD_ID_OFFSET);
+            long record = file.getLong(at + RECORD_ID_OFFSET_IN_CELL);
             long write = file.getLong(at + CELL_WRITE_NUMBER_OFFSET);
             if (isWhole && write > writes.getOrDefault(record, 0L)) {
                 byte[] bytes = new byte[length];
@@ -158,7 +158,7 @@ final class LeaseFile {
     private static String headerProblem(ByteBuffer file, byte[] clockId) {
         if (file.capacity() < CELL_ALIGNMENT_BYTES
                 || file.getLong(0) != MAGIC
-                || (file.getLong(HEADER_VALID_CELL_MARKER_OFFSET) & 1) == 0) {
+                || (file.getLong(CELL_MARKER_OFFSET_IN_HEADER) & 1) == 0) {
             return "their file is damaged";
         }
         if (file.getInt(HEADER_VERSION_OFFSET) != FORMAT_VERSION) {
@@ -241,7 +241,7 @@ final class LeaseFile {
             writeCount++;
             recordId = recordId == 0 ? writeCount : recordId;
             content.putInt(cell + CELL_LENGTH_OFFSET, bytes.length)
-                    .putLong(cell + CELL_RECORD_ID_OFFSET, recordId)
+                    .putLong(cell + RECORD_ID_OFFSET_IN_CELL, recordId)
                     .putLong(cell + CELL_WRITE_NUMBER_OFFSET, writeCount)
                     .put(cell + CELL_PAYLOAD_OFFSET, bytes)
                     .putInt(cell + CELL_CHECKSUM_OFFSET, cellChecksum(checksum, content, cell, bytes.length))
@@ -298,8 +298,8 @@ final class LeaseFile {
                     Math.clamp(size + Math.min(size, MAX_GROWTH_BYTES), endOfCellsOffset + bytes, storage.maxBytes()));
             return true;
         } catch (IOException e) {
-            if (!hasReportedFull) {
-                hasReportedFull = true;
+            if (!hasWarnedThatFileIsFull) {
+                hasWarnedThatFileIsFull = true;
                 warningLog.accept("some leases may not be saved: " + e);
             }
             return false;

@@ -27,7 +27,7 @@ final class LeaseRenewer {
     private final RecordWatch recordWatch;
     private final Listener listener;
     private final RequestBatcher.BatchableTask batchedRenewalTask;
-    private final Runnable shortenLeaseForProcessExit = this::shortenLeaseForProcessExit;
+    private final Runnable processExitListener = this::shortenLeaseForProcessExit;
     private final Runnable missedRenewalRetryCallback = this::onTimer;
     private Environment.@Nullable Timer timer;
     private Tick lastPeriodicRenewalAt;
@@ -79,7 +79,7 @@ final class LeaseRenewer {
     void start() {
         registerNextRenewalWithBatcher();
         scheduleTimer(engine.now());
-        engine.processExitDeadline.addListener(shortenLeaseForProcessExit);
+        engine.processExitDeadline.addListener(processExitListener);
     }
 
     /**
@@ -87,7 +87,7 @@ final class LeaseRenewer {
      * lease.
      */
     void startResumed() {
-        engine.processExitDeadline.addListener(shortenLeaseForProcessExit);
+        engine.processExitDeadline.addListener(processExitListener);
         awaitsFirstRenewalAfterResume = true;
         lastPeriodicRenewalAt = engine.now().plus(-state.timing.renewEvery());
         registerNextRenewalWithBatcher();
@@ -106,7 +106,7 @@ final class LeaseRenewer {
     }
 
     void stop() {
-        engine.processExitDeadline.removeListener(shortenLeaseForProcessExit);
+        engine.processExitDeadline.removeListener(processExitListener);
         engine.renewalRetries.remove(missedRenewalRetryCallback);
         batchedRenewalTask.cancel();
         if (timer != null) {

@@ -51,7 +51,7 @@ final class LeaseResumption {
                         .flatMap(leases -> leases.takeResumableLease(lock.name(), slot))
                         .flatMap(this::resume)
                         .orElse(null);
-                reportResult();
+                deliverResultAndStartRenewing();
             }
         });
     }
@@ -62,7 +62,7 @@ final class LeaseResumption {
             if (lease != null) {
                 lease.release();
             } else if (!hasResult) {
-                reportResult();
+                deliverResultAndStartRenewing();
             }
         });
     }
@@ -93,7 +93,7 @@ final class LeaseResumption {
         return Optional.of(resumed);
     }
 
-    private void reportResult() {
+    private void deliverResultAndStartRenewing() {
         hasResult = true;
         Lease resumed = lease;
         Acquisition result = resumed == null ? new Acquisition.Cancelled() : new Acquisition.Acquired(resumed);

@@ -63,7 +63,7 @@ final class LocalWaitQueue {
             waiter.onMayJoinRedisQueue(waitersInRedisQueueCount++);
         } else {
             waitersNotYetInRedisQueue.add(waiter);
-            refreshHolder();
+            refreshCachedLockHolder();
         }
     }
 
@@ -86,7 +86,7 @@ final class LocalWaitQueue {
     }
 
     /** Refreshes the cached holder after the shared watch was updated. */
-    void refreshHolder() {
+    void refreshCachedLockHolder() {
         if (!waitersNotYetInRedisQueue.isEmpty()) {
             holder = sharedRecordWatch.holder(firstWaiterStartedAt);
         }

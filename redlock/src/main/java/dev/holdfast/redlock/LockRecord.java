@@ -4,9 +4,9 @@ package dev.holdfast.redlock;
  * The state of a lock on one Redis node, which every client can read. The sender's sequence numbers only increase, so a
  * record that was renewed or taken over never equals an earlier one.
  *
- * @param attempt the id of the attempt that holds the lock, {@link #FREE_LOCK_ATTEMPT_ID}, {@link #KEEP_FOR_PERIOD_ATTEMPT_ID}, or {@code ~w} if the lock is
+ * @param attempt the id of the attempt that holds the lock, {@link #FREE_LOCK_ATTEMPT_ID}, {@link #BLOCKED_AFTER_RELEASE_ATTEMPT_ID}, or {@code ~w} if the lock is
  *     reserved for the waiter w
- * @param operation the sequence number of the request that wrote this record. For {@link #KEEP_FOR_PERIOD_ATTEMPT_ID}, the wall time in
+ * @param operation the sequence number of the request that wrote this record. For {@link #BLOCKED_AFTER_RELEASE_ATTEMPT_ID}, the wall time in
  *     milliseconds at which the record expires
  * @param leaseMillis how long another client must see the record unchanged before it may take the lock
  * @hidden
@@ -20,14 +20,14 @@ public record LockRecord(String attempt, long operation, long leaseMillis) {
      * The value of {@code attempt} for the period after {@link Lease#releaseAndKeep}: nobody holds the lock, but the
      * node still refuses it.
      */
-    static final String KEEP_FOR_PERIOD_ATTEMPT_ID = "!";
+    static final String BLOCKED_AFTER_RELEASE_ATTEMPT_ID = "!";
 
     boolean isFree() {
         return attempt.equals(FREE_LOCK_ATTEMPT_ID);
     }
 
-    boolean isInKeepForPeriod() {
-        return attempt.equals(KEEP_FOR_PERIOD_ATTEMPT_ID);
+    boolean isBlockedByKeepFor() {
+        return attempt.equals(BLOCKED_AFTER_RELEASE_ATTEMPT_ID);
     }
 
     boolean isReservedFor(String waiter) {
@@ -39,6 +39,6 @@ public record LockRecord(String attempt, long operation, long leaseMillis) {
      * {@link Lease#releaseAndKeep}.
      */
     boolean isHeld() {
-        return !isFree() && !isInKeepForPeriod() && attempt.charAt(0) != '~';
+        return !isFree() && !isBlockedByKeepFor() && attempt.charAt(0) != '~';
     }
 }

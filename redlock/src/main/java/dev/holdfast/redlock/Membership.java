@@ -40,7 +40,7 @@ import org.jspecify.annotations.Nullable;
 final class Membership {
 
     /** The placeholder list of clusters for a node set that only one cluster uses. */
-    static final List<String> SINGLE_CLUSTER_PLACEHOLDER_NAMES = List.of("-");
+    static final List<String> CLUSTER_NAMES_OF_UNSHARED_SET = List.of("-");
 
     private static final long SECOND_NANOS = Duration.ofSeconds(1).toNanos();
 
@@ -74,7 +74,7 @@ final class Membership {
 
     /** Updates the clusters that share the set. See {@link Redlock#shareWith}. */
     void setClusters(List<String> updated) {
-        if (!rules.isBootstrapAgreementStillValid(clusters, updated)) {
+        if (!rules.doesAgreementCoverAllClusters(clusters, updated)) {
             bootstrapAgreement = null;
         }
         clusters = updated;
@@ -192,9 +192,9 @@ final class Membership {
         if (candidate.isPresent()) {
             Member member = candidate.get().member;
             recordMemberOnServers(node, member, sights);
-            boolean isRecorded = haveEnoughVotersListedItForFullQuarantine(node, candidate.get(), sights);
+            boolean isRecorded = hasBeenListedAsMemberForFullQuarantine(node, candidate.get(), sights);
             byClock = !isRecorded
-                    && rules.mayEndQuarantineWithWallClockTokenFloor()
+                    && rules.mayRestartTokensFromWallClock()
                     && hasAgreementOutlastedQuarantine(sights);
             if ((isRecorded || byClock)
                     && sights.probeResultAt(node).members().memberAt(node).equals(member)) {
@@ -223,7 +223,7 @@ final class Membership {
     private Optional<JoiningServer> findOrCreateJoiningServer(int node, Reply.Forgotten loss, Sights sights) {
         NodeState nodeState = nodeStates.get(node);
         Member member = sights.latestMembers().memberAt(node);
-        if (!member.generation().equals(loss.nonce()) || !sights.isOnlyMemberRecordedForItsEpoch(node, member)) {
+        if (!member.generation().equals(loss.nonce()) || !sights.hasNoRivalMemberInSameEpoch(node, member)) {
             if (member.turn()
                     > Math.max(
                             nodeState.membershipEpochBeforeProbe,
@@ -262,7 +262,7 @@ final class Membership {
      * Whether enough voting servers have listed the new server as a member for a whole quarantine. If a voter loses its
      * data, the time for which it has listed the server starts again from zero.
      */
-    private boolean haveEnoughVotersListedItForFullQuarantine(int node, JoiningServer joiningServer, Sights sights) {
+    private boolean hasBeenListedAsMemberForFullQuarantine(int node, JoiningServer joiningServer, Sights sights) {
         Map<Integer, Tick> recorders = new HashMap<>();
         otherNodes(node)
                 .forEach(other -> sights.acceptedVoter(other)

@@ -54,14 +54,14 @@ import org.jspecify.annotations.Nullable;
 final class Quarantine {
 
     /** The interval between status requests to a node that does not vote. */
-    private static final long NON_VOTING_POLL_INTERVAL_NANOS =
+    private static final long NON_VOTING_NODE_POLL_INTERVAL_NANOS =
             Duration.ofSeconds(1).toNanos();
 
     /**
      * The interval between status requests to a voting node. It can be longer than for other nodes, because the status
      * is also requested at once whenever the node fails or refuses to vote.
      */
-    private static final long VOTING_POLL_INTERVAL_NANOS = Duration.ofSeconds(4).toNanos();
+    private static final long VOTING_NODE_POLL_INTERVAL_NANOS = Duration.ofSeconds(4).toNanos();
 
     private final Engine engine;
     private final SafetyRules rules;
@@ -124,7 +124,7 @@ final class Quarantine {
 
     private NodeStatus status(TrackedNode node) {
         return new NodeStatus(
-                engine.address(node.index), node.state, node.statusReason, node.quarantinesEndedByWallClockCount);
+                engine.address(node.index), node.state, node.statusReason, node.wallClockTokenFallbackCount);
     }
 
     /** Begins to poll the status of each node, until the engine is closed. */
@@ -204,7 +204,7 @@ final class Quarantine {
     private long pollIntervalNanos(State state) {
         return externalNodeMembership.isPresent()
                 ? externalNodeMembership.get().probeIntervalNanos(state)
-                : state == State.VOTING ? VOTING_POLL_INTERVAL_NANOS : NON_VOTING_POLL_INTERVAL_NANOS;
+                : state == State.VOTING ? VOTING_NODE_POLL_INTERVAL_NANOS : NON_VOTING_NODE_POLL_INTERVAL_NANOS;
     }
 
     private void onStatus(TrackedNode node, Reply reply) {
@@ -249,7 +249,7 @@ final class Quarantine {
             Membership.JoinProgress progress =
                     externalNodeMembership.get().advanceJoinOfNewServer(node.index, dataLoss);
             node.setState(State.QUARANTINED, progress.reason());
-            node.quarantinesEndedByWallClockCount += progress.joinsWithWallClockTokenFloor() ? 1 : 0;
+            node.wallClockTokenFallbackCount += progress.joinsWithWallClockTokenFloor() ? 1 : 0;
             return;
         }
         DataLossRecovery recovery = node.recovery;
@@ -315,10 +315,10 @@ final class Quarantine {
         int responding = 1 + recovery.greatestTokenByNode.size() + recovery.otherNodesWithDataLossCount;
         if (recovery.greatestTokenByNode.size() >= rules.nodeReadsNeededForTokenFloor(size)) {
             endQuarantine(node, recovery, 0);
-        } else if (rules.mayEndQuarantineWithWallClockTokenFloor()
-                && recovery.quarantineTimer.mayEndWithWallClockTokenFloor(
+        } else if (rules.mayRestartTokensFromWallClock()
+                && recovery.quarantineTimer.mayEndByRestartingTokensFromClock(
                         responding < size ? 2 : 1, responding >= engine.quorum)) {
-            node.quarantinesEndedByWallClockCount++;
+            node.wallClockTokenFallbackCount++;
             status = nodes.stream().map(this::status).toList();
             endQuarantine(node, recovery, recovery.quarantineTimer.tokenFloorLeadOverWallClockMicros());
         }
@@ -383,7 +383,7 @@ final class Quarantine {
         private Optional<FailureCause> failureCause = Optional.empty();
         private @Nullable LastSeenDataGeneration lastSeenDataGeneration;
         private @Nullable DataLossRecovery recovery;
-        private int quarantinesEndedByWallClockCount;
+        private int wallClockTokenFallbackCount;
         private boolean isStatusRequestInFlight;
         private Environment.Timer pollTimer = () -> {};
 

@@ -29,7 +29,7 @@ final class QuarantineTimer {
 
     private boolean hasReceivedQuarantineLengthFromOperator;
     private boolean isOperatorQueryInFlight;
-    private WallClockTokenFloorPermission wallClockTokenFloorPermission = WallClockTokenFloorPermission.REFUSED;
+    private WallClockTokenFloorPermission permissionToRestartTokensFromClock = WallClockTokenFloorPermission.REFUSED;
 
     /**
      * Whether the operator lets the quarantine end early even if too few other nodes can be read. The node's fencing
@@ -68,7 +68,7 @@ final class QuarantineTimer {
             queryOperator(earlyQuarantineEndPolicy::readBound, read -> {
                 hasReceivedQuarantineLengthFromOperator = true;
                 if (read.duration().compareTo(engine.maxLeaseDuration) < 0) {
-                    wallClockTokenFloorPermission = read.alsoByClock()
+                    permissionToRestartTokensFromClock = read.alsoByClock()
                             ? WallClockTokenFloorPermission.UNDECIDED
                             : WallClockTokenFloorPermission.REFUSED;
                     setRequiredQuarantine(read.duration().toNanos());
@@ -107,22 +107,22 @@ final class QuarantineTimer {
      * @param quorumResponds whether a quorum of nodes responds. Otherwise nothing is gained by ending the quarantine
      *     early
      */
-    boolean mayEndWithWallClockTokenFloor(int periods, boolean quorumResponds) {
+    boolean mayEndByRestartingTokensFromClock(int periods, boolean quorumResponds) {
         if (hasElapsed(periods * fullQuarantineNanos)) {
             return true;
         }
         if (earlyQuarantineEndPolicy == null || !quorumResponds || !hasElapsed(periods * requiredQuarantineNanos)) {
             return false;
         }
-        if (wallClockTokenFloorPermission == WallClockTokenFloorPermission.UNDECIDED) {
+        if (permissionToRestartTokensFromClock == WallClockTokenFloorPermission.UNDECIDED) {
             Duration watched = Duration.ofNanos(elapsedNanos());
             queryOperator(() -> earlyQuarantineEndPolicy.mayUseClock(watched), isAllowed -> {
-                wallClockTokenFloorPermission =
+                permissionToRestartTokensFromClock =
                         isAllowed ? WallClockTokenFloorPermission.ALLOWED : WallClockTokenFloorPermission.REFUSED;
                 onQuarantinePossiblyOver.run();
             });
         }
-        return wallClockTokenFloorPermission == WallClockTokenFloorPermission.ALLOWED;
+        return permissionToRestartTokensFromClock == WallClockTokenFloorPermission.ALLOWED;
     }
 
     /**
@@ -133,10 +133,10 @@ final class QuarantineTimer {
         return engine.rules.tokenFloorLeadOverWallClockMicros(elapsedNanos(), fullQuarantineNanos);
     }
 
-    /** Estimates the wall time at which {@link #mayEndWithWallClockTokenFloor} becomes true. For display only. */
+    /** Estimates the wall time at which {@link #mayEndByRestartingTokensFromClock} becomes true. For display only. */
     Instant expectedEnd(int periods) {
         return startedAtWallTime.plusNanos(addDriftMargin(periods
-                * (wallClockTokenFloorPermission == WallClockTokenFloorPermission.REFUSED
+                * (permissionToRestartTokensFromClock == WallClockTokenFloorPermission.REFUSED
                         ? fullQuarantineNanos
                         : requiredQuarantineNanos)));
     }

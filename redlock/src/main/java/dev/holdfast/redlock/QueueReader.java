@@ -52,17 +52,17 @@ final class QueueReader {
      * Finds the first waiter whose application is requesting the lock; see {@link Redlock#findRequestingWaiter}. While all
      * waiters are idle, this costs one short request to each node.
      */
-    CompletableFuture<Optional<String>> findRequestingWaiter(String slotName) {
+    CompletableFuture<Optional<String>> findWaiterWhoseAppWantsLock(String slotName) {
         return hasHigherPriorityWaiter(slotName, Standing.IDLE)
                 .thenCompose(isWaiting -> isWaiting
-                        ? findRequestingWaiterUnlessQueueTooLong(slotName)
+                        ? findWaiterWhoseAppWantsLockIfQueueIsShort(slotName)
                         : completedFuture(Optional.empty()));
     }
 
-    private CompletableFuture<Optional<String>> findRequestingWaiterUnlessQueueTooLong(String slotName) {
+    private CompletableFuture<Optional<String>> findWaiterWhoseAppWantsLockIfQueueIsShort(String slotName) {
         return hasWaitersAhead(slotName, claimRegistry.newWaiterIdAtEndOfQueue(), MAX_LISTED_WAITERS)
                 .thenCompose(isTooLong ->
-                        isTooLong ? completedFuture(Optional.of("")) : listFirstRequestingWaiter(slotName));
+                        isTooLong ? completedFuture(Optional.of("")) : scanQueueForWaiterWhoseAppWantsLock(slotName));
     }
 
     private CompletableFuture<Boolean> hasWaitersAhead(String slotName, String id, int minCount) {
@@ -79,21 +79,21 @@ final class QueueReader {
      * request that lists a {@link Roster}, because Redis stores a queue in the same way. This also works with the Lua
      * scripts of earlier versions.
      */
-    private CompletableFuture<Optional<String>> listFirstRequestingWaiter(String slotName) {
+    private CompletableFuture<Optional<String>> scanQueueForWaiterWhoseAppWantsLock(String slotName) {
         CompletableFuture<Optional<String>> result = new CompletableFuture<>();
         lastQueueListing
                 .getAndSet(result)
                 .thenCompose(_ -> firstNameReportedByQuorum(
-                        new Request.Enlist(slotName, "", 0), QueueReader::requestingWaiterNames))
+                        new Request.Enlist(slotName, "", 0), QueueReader::namesOfWaitersWhoseAppWantsLock))
                 .thenAccept(result::complete);
         return result;
     }
 
-    private static Stream<String> requestingWaiterNames(Reply reply) {
+    private static Stream<String> namesOfWaitersWhoseAppWantsLock(Reply reply) {
         return reply instanceof Reply.Listed(var waiters)
                 ? waiters.keySet().stream()
                         .sorted()
-                        .flatMap(id -> ClaimRegistry.holderNameIfRequestingWaiter(id).stream())
+                        .flatMap(id -> ClaimRegistry.parseWaiterNameIfAppWantsLock(id).stream())
                         .distinct()
                 : Stream.empty();
     }

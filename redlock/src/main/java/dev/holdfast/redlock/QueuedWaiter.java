@@ -47,7 +47,7 @@ final class QueuedWaiter implements LocalWaitQueue.Waiter {
      * How long a lower-priority waiter delays its attempt if it is first in the queue. This usually leaves time for the
      * responses to a last poll, which would show a higher-priority waiter that has just joined.
      */
-    private static final long FIRST_IN_QUEUE_ATTEMPT_DELAY_NANOS = 12 * ATTEMPT_DELAY_PER_QUEUE_RANK_NANOS;
+    private static final long ATTEMPT_DELAY_WHEN_FIRST_IN_QUEUE_NANOS = 12 * ATTEMPT_DELAY_PER_QUEUE_RANK_NANOS;
 
     /** Nodes remove a waiter from the queue after it has missed this many polls. */
     private static final int MISSED_POLLS_UNTIL_QUEUE_ENTRY_EXPIRES = 3;
@@ -224,7 +224,7 @@ final class QueuedWaiter implements LocalWaitQueue.Waiter {
      * Returns the lock's holder. A waiter that is only in the local queue does not observe the Redis nodes, so it gets
      * the holder that this queue has cached. Any other waiter gets the given holder. Thread-safe.
      */
-    Optional<Holder> localQueueHolderOr(Optional<Holder> observed) {
+    Optional<Holder> lockHolderFromLocalQueueOrElse(Optional<Holder> observed) {
         LocalWaitQueue in = localQueue;
         return in == null || isInRedisQueue ? observed : in.holder();
     }
@@ -382,7 +382,7 @@ final class QueuedWaiter implements LocalWaitQueue.Waiter {
         long rankDelayNanos = Math.min(ahead * ATTEMPT_DELAY_PER_QUEUE_RANK_NANOS, MAX_RANK_DELAY_NANOS);
         boolean isFirst = ahead == 0 && nodesWithFreshRank.cardinality() >= engine.quorum;
         return yieldsToHigherPriorityWaiters()
-                ? rankDelayNanos + (isFirst ? FIRST_IN_QUEUE_ATTEMPT_DELAY_NANOS : headStartForPreferredWaitersNanos)
+                ? rankDelayNanos + (isFirst ? ATTEMPT_DELAY_WHEN_FIRST_IN_QUEUE_NANOS : headStartForPreferredWaitersNanos)
                 : rankDelayNanos;
     }
 
@@ -510,7 +510,7 @@ final class QueuedWaiter implements LocalWaitQueue.Waiter {
         observer.onObserved(node, observed);
         LocalWaitQueue in = localQueue;
         if (in != null) {
-            in.refreshHolder();
+            in.refreshCachedLockHolder();
         }
     }
 

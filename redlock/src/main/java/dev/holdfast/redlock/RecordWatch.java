@@ -177,7 +177,7 @@ final class RecordWatch {
     long remainingKeepForMillis(Tick ignoreObservationsBefore, long wallMillis) {
         for (int node = 0; node < observationsByNode.length; node++) {
             Observation at = observationSince(node, ignoreObservationsBefore);
-            if (at != null && at.record().isInKeepForPeriod()) {
+            if (at != null && at.record().isBlockedByKeepFor()) {
                 // The record's end time comes from the former holder's wall clock, which may differ from ours. So limit
                 // the remaining time to the record's full duration.
                 long longest = Math.max(1, at.record().leaseMillis());

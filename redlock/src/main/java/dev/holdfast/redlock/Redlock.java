@@ -62,7 +62,7 @@ public final class Redlock implements AutoCloseable {
                 environment,
                 observer,
                 SafetyRules.DEFAULT,
-                Membership.SINGLE_CLUSTER_PLACEHOLDER_NAMES);
+                Membership.CLUSTER_NAMES_OF_UNSHARED_SET);
     }
 
     /**
@@ -118,15 +118,15 @@ public final class Redlock implements AutoCloseable {
         }
         LeaseTiming.of(longestLease, environment.drift());
         this.engine = new Engine(nodes, longestLease, environment, rules, observer::answered);
-        this.cluster = clusters.equals(Membership.SINGLE_CLUSTER_PLACEHOLDER_NAMES)
+        this.cluster = clusters.equals(Membership.CLUSTER_NAMES_OF_UNSHARED_SET)
                 ? Optional.empty()
                 : Optional.of(clusters.getFirst());
         this.claimRegistry = new ClaimRegistry(engine, holder, cluster.isPresent());
         this.contenderContext = new ContenderContext(engine, claimRegistry, observer);
         this.queueReader = new QueueReader(engine, claimRegistry, contenderContext.standbyPollThrottle);
         this.quarantine = new Quarantine(engine, clusters, contenderContext::pollNodeForAllWaiters);
-        engine.onNodeStatusMayHaveChanged(quarantine::recheckStatus);
-        engine.onClose(() -> {
+        engine.setNodeRecheckHandler(quarantine::recheckStatus);
+        engine.setCloseHandler(() -> {
             contenderContext.runCloseHandlers();
             claimRegistry.forceCompleteDrain();
         });
@@ -278,7 +278,7 @@ public final class Redlock implements AutoCloseable {
      * @hidden
      */
     public CompletableFuture<Optional<String>> findRequestingWaiter(Lock lock, int slot) {
-        return queueReader.findRequestingWaiter(lock.slotName(slot));
+        return queueReader.findWaiterWhoseAppWantsLock(lock.slotName(slot));
     }
 
     /**

@@ -35,7 +35,7 @@ final class RequestBatcher {
      * be less than a third of the period. Otherwise, if a node misses an early renewal, its last acknowledgement would
      * still look recent at the first retry, and the retry would skip it.
      */
-    private static final int PERIOD_TO_MAX_EARLY_RUN_RATIO = 4;
+    private static final int EARLY_RUN_LIMIT_DIVISOR = 4;
 
     /**
      * The value that stands for the period of a poll, because only renewals have a fixed period. It is also the key in
@@ -134,7 +134,7 @@ final class RequestBatcher {
          * is due.
          */
         void schedulePoll(Tick lastRunAt, long delayNanos) {
-            schedule(ANY_PERIOD, lastRunAt, delayNanos, delayNanos / PERIOD_TO_MAX_EARLY_RUN_RATIO);
+            schedule(ANY_PERIOD, lastRunAt, delayNanos, delayNanos / EARLY_RUN_LIMIT_DIVISOR);
         }
 
         /**
@@ -150,7 +150,7 @@ final class RequestBatcher {
          */
         void scheduleRenewal(Tick lastRunAt, long intervalNanos, long aheadOfScheduleNanos) {
             periodNanos = intervalNanos;
-            long maxEarlyNanos = intervalNanos / PERIOD_TO_MAX_EARLY_RUN_RATIO;
+            long maxEarlyNanos = intervalNanos / EARLY_RUN_LIMIT_DIVISOR;
             schedule(
                     wasOnlyTaskWithItsPeriodInLastBatch ? ANY_PERIOD : intervalNanos,
                     lastRunAt,

@@ -95,8 +95,8 @@ public final class Roster implements AutoCloseable {
         private final Runnable onStored;
         private final Map<String, Long> entries = new TreeMap<>();
         private int pendingReplies = engine.nodeCount();
-        private int nodesThatReturnedEntriesCount;
-        private int quarantinedNodesThatStoredEntryCount;
+        private int successfulReadCount;
+        private int writesStoredOnQuarantinedNodes;
         private boolean isDecided;
 
         QuorumRead(Consumer<Optional<Map<String, Long>>> onRead, Runnable onStored) {
@@ -111,16 +111,16 @@ public final class Roster implements AutoCloseable {
             pendingReplies--;
             if (reply instanceof Reply.Listed listed) {
                 listed.entries().forEach((entry, left) -> entries.merge(entry, left, Math::max));
-                nodesThatReturnedEntriesCount++;
+                successfulReadCount++;
             } else if (reply.equals(Reply.NoVote.STORED)) {
-                quarantinedNodesThatStoredEntryCount++;
+                writesStoredOnQuarantinedNodes++;
             }
-            if (nodesThatReturnedEntriesCount >= engine.quorum) {
+            if (successfulReadCount >= engine.quorum) {
                 finishWithCallback(() -> onRead.accept(Optional.of(entries)));
-            } else if (nodesThatReturnedEntriesCount + pendingReplies < engine.quorum
-                    && nodesThatReturnedEntriesCount + quarantinedNodesThatStoredEntryCount >= engine.quorum) {
+            } else if (successfulReadCount + pendingReplies < engine.quorum
+                    && successfulReadCount + writesStoredOnQuarantinedNodes >= engine.quorum) {
                 finishWithCallback(onStored);
-            } else if (nodesThatReturnedEntriesCount + quarantinedNodesThatStoredEntryCount + pendingReplies
+            } else if (successfulReadCount + writesStoredOnQuarantinedNodes + pendingReplies
                     < engine.quorum) {
                 finishWithCallback(() -> onRead.accept(Optional.empty()));
             }

@@ -208,7 +208,7 @@ class SafetyRules {
      * Whether a node's quarantine may end although too few other nodes have reported their greatest fencing token.
      * Mutual exclusion still holds, but the order of fencing tokens then depends on wall clocks.
      */
-    boolean mayEndQuarantineWithWallClockTokenFloor() {
+    boolean mayRestartTokensFromWallClock() {
         return true;
     }
 
@@ -303,7 +303,7 @@ class SafetyRules {
      * changed. It does unless a cluster was added. That cluster may have used other servers until now, so the
      * quarantine must restart.
      */
-    boolean isBootstrapAgreementStillValid(List<String> agreedClusters, List<String> clusters) {
+    boolean doesAgreementCoverAllClusters(List<String> agreedClusters, List<String> clusters) {
         return agreedClusters.containsAll(clusters);
     }
 

@@ -197,7 +197,7 @@ public final class Sights {
     }
 
     /** Whether no server records a different member with the same epoch for this node index. */
-    boolean isOnlyMemberRecordedForItsEpoch(int nodeIndex, Member member) {
+    boolean hasNoRivalMemberInSameEpoch(int nodeIndex, Member member) {
         return resultsWithResponse()
                 .map(sight -> sight.members().memberAt(nodeIndex))
                 .allMatch(recorded -> recorded.turn() != member.turn() || recorded.equals(member));

@@ -63,7 +63,7 @@ final class SlotContender {
      * The delay before a contender first retries after a refusal that may be due only to other processes' failed
      * attempts. It excludes jitter, and doubles with each retry.
      */
-    private static final long INITIAL_SPURIOUS_REFUSAL_RETRY_DELAY_NANOS =
+    private static final long FIRST_BACKOFF_AFTER_SPURIOUS_REFUSAL_NANOS =
             Duration.ofMillis(50).toNanos();
 
     private final ContenderContext contenderContext;
@@ -199,7 +199,7 @@ final class SlotContender {
                 long queuePosition = standing.queuePosition(queueArrivalWallMicros, preference);
                 queuedWaiter.changePosition(
                         isRequestingLock
-                                ? claimRegistry.newRequestingWaiterId(queuePosition)
+                                ? claimRegistry.newIdForWaiterWhoseAppWantsLock(queuePosition)
                                 : claimRegistry.newWaiterId(queuePosition),
                         standing,
                         preference);
@@ -225,7 +225,7 @@ final class SlotContender {
 
     /** The slot's holder, as last reported by a quorum of nodes. */
     Optional<Holder> holder() {
-        return queuedWaiter.localQueueHolderOr(holder);
+        return queuedWaiter.lockHolderFromLocalQueueOrElse(holder);
     }
 
     // The methods below run in engine tasks.
@@ -258,7 +258,7 @@ final class SlotContender {
             waitOrGiveUp();
         } else if (queuedWaiter.yieldsToHigherPriorityWaiters()) {
             waitOrGiveUp(); // Polls the queue first, so that waiters with a higher priority go first.
-            engine.schedule(timing.operationTimeout(), this::attemptIfNoQuorumResponded);
+            engine.schedule(timing.operationTimeout(), this::tryAcquireIfPollGotNoQuorum);
         } else {
             submitAttempt();
         }
@@ -268,7 +268,7 @@ final class SlotContender {
      * Tries to acquire the lock if too few nodes have responded to a lower-priority waiter's first poll. Polls report
      * no errors, so only a failed attempt tells the listener that there is no quorum.
      */
-    private void attemptIfNoQuorumResponded() {
+    private void tryAcquireIfPollGotNoQuorum() {
         if (state == State.WAITING
                 && recordWatch.nanosUntilAcquirable(queuedWaiter.waiterId(), startedAt, engine.now())
                         == Long.MAX_VALUE) {
@@ -517,7 +517,7 @@ final class SlotContender {
             cancelNextAction();
             double jitter = 1 + engine.environment.random().nextDouble();
             nextActionTimer = engine.schedule(
-                    (long) (jitter * (INITIAL_SPURIOUS_REFUSAL_RETRY_DELAY_NANOS << spuriousRefusalRetryCount++)),
+                    (long) (jitter * (FIRST_BACKOFF_AFTER_SPURIOUS_REFUSAL_NANOS << spuriousRefusalRetryCount++)),
                     this::submitAttempt);
         } else {
             finish(refusal);
@@ -563,7 +563,7 @@ final class SlotContender {
             contenderContext.removeCloseHandler(onEngineClosed);
             // A contender that never started must not replace cached observations with its empty watch.
             if (hasStarted) {
-                contenderContext.cacheWatchOrEvictIfFree(slotName, recordWatch);
+                contenderContext.cacheWatchUnlessLockIsFree(slotName, recordWatch);
             }
         }
         if (delayed != null) {

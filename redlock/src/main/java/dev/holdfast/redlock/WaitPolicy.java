@@ -187,7 +187,7 @@ sealed interface WaitPolicy {
          * Whether the lock record of the first holder seen during this wait stayed unchanged for a whole lease, so that
          * its lease has expired.
          */
-        private boolean firstHolderExpired;
+        private boolean hasFirstSeenLeaseExpired;
 
         private WhileHolderOverdue(Environment environment, LeaseTiming timing, Tick startedAt) {
             super(environment, timing, startedAt);
@@ -225,11 +225,11 @@ sealed interface WaitPolicy {
          */
         @Override
         public boolean shouldGiveUpAlthoughLockAvailable(RecordWatch watch) {
-            if (firstHolderAttemptId.isEmpty() || firstHolderExpired) {
+            if (firstHolderAttemptId.isEmpty() || hasFirstSeenLeaseExpired) {
                 return false;
             }
-            firstHolderExpired = watch.holderAttemptId(startedAt).equals(firstHolderAttemptId);
-            return !firstHolderExpired;
+            hasFirstSeenLeaseExpired = watch.holderAttemptId(startedAt).equals(firstHolderAttemptId);
+            return !hasFirstSeenLeaseExpired;
         }
 
         /**

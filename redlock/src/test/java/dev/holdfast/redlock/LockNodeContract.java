@@ -476,7 +476,7 @@ public abstract class LockNodeContract {
         long began = System.nanoTime();
         assertThat(ask(new Request.Keep("a", "x@p", 7, millis))).isEqualTo(new Reply.Done());
 
-        LockRecord kept = new LockRecord(LockRecord.KEEP_FOR_PERIOD_ATTEMPT_ID, 7, millis);
+        LockRecord kept = new LockRecord(LockRecord.BLOCKED_AFTER_RELEASE_ATTEMPT_ID, 7, millis);
         assertThat(acquire("y@p", 9)).isEqualTo(new Reply.Held(kept, 5));
         assertThat(observe()).isEqualTo(new Reply.Observed(kept, 5, 0));
         Awaitility.await().until(() -> observe().equals(new Reply.Observed(NOT_HELD, 5, 0)));
@@ -486,7 +486,7 @@ public abstract class LockNodeContract {
 
     @Test
     void barRefusesEveryClientAndKeepsADisplacedLeaseUntilItHasExpired() {
-        LockRecord bar = new LockRecord(LockRecord.KEEP_FOR_PERIOD_ATTEMPT_ID, 4_102_444_800_000L, 315_360_000_000L);
+        LockRecord bar = new LockRecord(LockRecord.BLOCKED_AFTER_RELEASE_ATTEMPT_ID, 4_102_444_800_000L, 315_360_000_000L);
         bar("a", "bar");
         admit(3);
         assertThat(acquire("x@p", 5)).as("barred before the node voted").isEqualTo(new Reply.Held(bar, 3));

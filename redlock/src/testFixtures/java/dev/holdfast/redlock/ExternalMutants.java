@@ -37,7 +37,7 @@ final class ExternalMutants {
                         .after(AddressMisconfiguration.LISTS_DIFFER),
                 ofClient("a cluster that is added must agree for the whole quarantine", s -> new SimRules(s) {
                     @Override
-                    boolean isBootstrapAgreementStillValid(List<String> asked, List<String> clusters) {
+                    boolean doesAgreementCoverAllClusters(List<String> asked, List<String> clusters) {
                         return true;
                     }
                 }),

@@ -54,7 +54,7 @@ final class FakeExternalNodes {
 
     /** A process with this list of servers. Its first requests leave with the next {@link #advanceLeases}. */
     Client client(String name, NodeState... list) {
-        return client(name, Membership.SINGLE_CLUSTER_PLACEHOLDER_NAMES, list);
+        return client(name, Membership.CLUSTER_NAMES_OF_UNSHARED_SET, list);
     }
 
     /** A process of the first of these clusters. */

@@ -338,7 +338,7 @@ record Mutant(
         }));
         all.add(ofClient("nodes are admitted by the clock when too few can be read", s -> new SimRules(s) {
             @Override
-            boolean mayEndQuarantineWithWallClockTokenFloor() {
+            boolean mayRestartTokensFromWallClock() {
                 return false;
             }
         }));

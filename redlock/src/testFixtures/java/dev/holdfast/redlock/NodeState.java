@@ -229,7 +229,7 @@ final class NodeState {
 
     /** Whether the next holder waits for {@code lockDelay} if another attempt takes this lock over. */
     private static boolean mayVanish(Entry at) {
-        return at.attempt.charAt(0) != '~' && !at.attempt.equals(LockRecord.KEEP_FOR_PERIOD_ATTEMPT_ID);
+        return at.attempt.charAt(0) != '~' && !at.attempt.equals(LockRecord.BLOCKED_AFTER_RELEASE_ATTEMPT_ID);
     }
 
     private Reply acquire(Request.Acquire lockRequest, long now) {
@@ -390,7 +390,7 @@ final class NodeState {
                 lockRequest,
                 at.token,
                 "-",
-                LockRecord.KEEP_FOR_PERIOD_ATTEMPT_ID,
+                LockRecord.BLOCKED_AFTER_RELEASE_ATTEMPT_ID,
                 lockRequest.until(),
                 lockRequest.millis(),
                 dirty,
@@ -428,7 +428,7 @@ final class NodeState {
         Entry at = entry(lock, now);
         Request.OnLock on = new Request.Observe(lock, "", 0);
         boolean isBarred =
-                at.attempt.equals(LockRecord.KEEP_FOR_PERIOD_ATTEMPT_ID) && at.leaseMillis == PAUSE_MARKER_LEASE_MILLIS;
+                at.attempt.equals(LockRecord.BLOCKED_AFTER_RELEASE_ATTEMPT_ID) && at.leaseMillis == PAUSE_MARKER_LEASE_MILLIS;
         if (step.equals("lift")) {
             if (isBarred) {
                 String[] was = (at.owner.equals("-") ? "-,0,0" : at.owner).split(",", -1);
@@ -442,7 +442,7 @@ final class NodeState {
                     on,
                     at.token,
                     "-",
-                    LockRecord.KEEP_FOR_PERIOD_ATTEMPT_ID,
+                    LockRecord.BLOCKED_AFTER_RELEASE_ATTEMPT_ID,
                     PAUSE_MARKER_OPERATION,
                     PAUSE_MARKER_LEASE_MILLIS,
                     at.dirty || isBarred,
@@ -454,7 +454,7 @@ final class NodeState {
                     on,
                     at.token,
                     displaced,
-                    LockRecord.KEEP_FOR_PERIOD_ATTEMPT_ID,
+                    LockRecord.BLOCKED_AFTER_RELEASE_ATTEMPT_ID,
                     PAUSE_MARKER_OPERATION,
                     PAUSE_MARKER_LEASE_MILLIS,
                     at.dirty,
@@ -535,7 +535,7 @@ final class NodeState {
             boolean dirty,
             long keep,
             long now) {
-        long stays = attempt.equals(LockRecord.KEEP_FOR_PERIOD_ATTEMPT_ID) ? keep : rules.keepMillis(keep);
+        long stays = attempt.equals(LockRecord.BLOCKED_AFTER_RELEASE_ATTEMPT_ID) ? keep : rules.keepMillis(keep);
         long expiresAt = keep == 0 ? Long.MAX_VALUE : now + stays;
         entries.put(lockRequest.lock(), new Entry(number, owner, attempt, operation, lease, dirty, now, expiresAt));
         publisher.accept(lockRequest.lock(), new Reply.Observed(new LockRecord(attempt, operation, lease), number, 0));

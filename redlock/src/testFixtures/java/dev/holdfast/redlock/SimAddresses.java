@@ -34,7 +34,7 @@ final class SimAddresses {
     /** The clusters that share the nodes, beginning with that of the host. */
     List<String> clusters(SimHost host) {
         if (addressMisconfiguration != AddressMisconfiguration.LISTS_DIFFER) {
-            return Membership.SINGLE_CLUSTER_PLACEHOLDER_NAMES;
+            return Membership.CLUSTER_NAMES_OF_UNSHARED_SET;
         }
         return host.index % 2 == 0 ? List.of("a", "b") : List.of("b", "a");
     }

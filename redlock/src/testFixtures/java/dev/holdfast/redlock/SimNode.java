@@ -272,7 +272,7 @@ final class SimNode {
     }
 
     private void noteLease(NodeState.Entry stored, long sentAt) {
-        if (!stored.attempt().equals(LockRecord.KEEP_FOR_PERIOD_ATTEMPT_ID)) {
+        if (!stored.attempt().equals(LockRecord.BLOCKED_AFTER_RELEASE_ATTEMPT_ID)) {
             storedUntil = Math.max(storedUntil, sentAt + stored.leaseMillis() * 1_000_000);
         }
     }
@@ -295,7 +295,7 @@ final class SimNode {
             long unchangedFor = simulation.now - seen.sentAt;
             // A reserved or kept record is no lease, and a late request may write it a second time.
             boolean watched = seen.attempt.startsWith("~")
-                    || seen.attempt.equals(LockRecord.KEEP_FOR_PERIOD_ATTEMPT_ID)
+                    || seen.attempt.equals(LockRecord.BLOCKED_AFTER_RELEASE_ATTEMPT_ID)
                     || unchangedFor * (1 + simulation.settings.drift) + 1000 >= seen.leaseMillis * 1_000_000.0;
             require(reserved || watched, I7, "a record was taken over before its lease had passed");
             simulation.statistics.add(reserved ? Count.HANDOVERS : Count.TAKEOVERS);

@@ -19,7 +19,7 @@ class SimRules extends SafetyRules {
     }
 
     @Override
-    boolean mayEndQuarantineWithWallClockTokenFloor() {
+    boolean mayRestartTokensFromWallClock() {
         return admitsByClock;
     }
 }

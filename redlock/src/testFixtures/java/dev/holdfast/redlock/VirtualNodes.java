@@ -126,7 +126,7 @@ public final class VirtualNodes {
                 process,
                 RedlockObserver.NONE,
                 rules,
-                Membership.SINGLE_CLUSTER_PLACEHOLDER_NAMES);
+                Membership.CLUSTER_NAMES_OF_UNSHARED_SET);
     }
 
     private List<LockNode> links(VirtualProcess process) {
@@ -192,10 +192,10 @@ public final class VirtualNodes {
                 isBarred &= server.state.isAdmitted();
                 for (String slot : slots) {
                     var entry = server.state.entry(slot, millis);
-                    String step = mayDisplace && !entry.attempt().equals(LockRecord.KEEP_FOR_PERIOD_ATTEMPT_ID)
+                    String step = mayDisplace && !entry.attempt().equals(LockRecord.BLOCKED_AFTER_RELEASE_ATTEMPT_ID)
                             ? entry.attempt()
                             : "bar";
-                    if (entry.attempt().equals(LockRecord.KEEP_FOR_PERIOD_ATTEMPT_ID)
+                    if (entry.attempt().equals(LockRecord.BLOCKED_AFTER_RELEASE_ATTEMPT_ID)
                             && !entry.owner().equals("-")) {
                         long lease = Long.parseLong(
                                 entry.owner().substring(entry.owner().lastIndexOf(',') + 1));
@@ -205,7 +205,7 @@ public final class VirtualNodes {
                     }
                     server.state.runPauseStep(slot, step, millis);
                     entry = server.state.entry(slot, millis);
-                    isBarred &= entry.attempt().equals(LockRecord.KEEP_FOR_PERIOD_ATTEMPT_ID)
+                    isBarred &= entry.attempt().equals(LockRecord.BLOCKED_AFTER_RELEASE_ATTEMPT_ID)
                             && entry.owner().equals("-");
                 }
             }
