@@ -441,8 +441,8 @@ public final class Election implements AutoCloseable {
     }
 
     /** Sets the pod that gets this shard if the application resigns it; empty for any pod. */
-    void setStandbyPod(String pod) {
-        state.standbyPod = pod;
+    void setStandbyPodForShard(String pod) {
+        state.standbyPodForShard = pod;
     }
 
     /** The lease of the current term; empty if there is no term, or if its lease has expired. */

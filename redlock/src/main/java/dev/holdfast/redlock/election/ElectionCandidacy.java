@@ -21,7 +21,7 @@ final class ElectionCandidacy {
     private final Redlock redlock;
     private final ElectionDriver driver;
     private volatile Standing priority = Standing.WORKS;
-    private boolean isRequestingLock;
+    private boolean applicationWantsLock;
     private int preferenceRank;
     private Duration campaignBackoff = Duration.ZERO;
     private Tick backoffStartedAt;
@@ -49,9 +49,9 @@ final class ElectionCandidacy {
     }
 
     void setPriority(Standing newPriority, boolean isRequesting) {
-        if (priority != newPriority || isRequestingLock != isRequesting) {
+        if (priority != newPriority || applicationWantsLock != isRequesting) {
             priority = newPriority;
-            isRequestingLock = isRequesting;
+            applicationWantsLock = isRequesting;
             applyPriority();
         }
     }
@@ -115,7 +115,7 @@ final class ElectionCandidacy {
      */
     private void applyPriority() {
         if (campaigningContender != null) {
-            campaigningContender.stand(isInLongBackoff ? Standing.LEAVING : priority, preferenceRank, isRequestingLock);
+            campaigningContender.stand(isInLongBackoff ? Standing.LEAVING : priority, preferenceRank, applicationWantsLock);
         }
     }
 }

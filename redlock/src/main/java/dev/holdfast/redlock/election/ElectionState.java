@@ -123,8 +123,8 @@ class ElectionState {
     private volatile Predicate<Lease> validityExtensionGuard = _ -> true;
     volatile Duration handOverTimeout = Term.DEFAULT_HAND_OVER_TIMEOUT;
 
-    /** The pod that gets this shard if the application resigns it; empty for any. See {@link Election#setStandbyPod}. */
-    volatile String standbyPod = "";
+    /** The pod that gets this shard if the application resigns it; empty for any. See {@link Election#setStandbyPodForShard}. */
+    volatile String standbyPodForShard = "";
 
     private volatile boolean isStopping;
     private volatile int shardCount;
@@ -213,7 +213,7 @@ class ElectionState {
         }
         return isStopping
                 ? new Leadership.Stopping()
-                : quorumTracker.nonLeaderState(redlock.nodeStatus(), observedHolder(currentPhase));
+                : quorumTracker.leadershipWhenNotLeading(redlock.nodeStatus(), observedHolder(currentPhase));
     }
 
     private static Optional<Holder> observedHolder(ElectionPhase phase) {
@@ -420,7 +420,7 @@ class ElectionState {
      */
     private void nameStandbyAsSuccessor() {
         Term term = phase.term();
-        String successor = standbyPod;
+        String successor = standbyPodForShard;
         if (term != null && term.successor().isEmpty() && !successor.isEmpty()) {
             term.lease.reserveAtLeast(SHARD_SUCCESSOR_RESERVATION_DURATION);
             term.nameSuccessor(successor);

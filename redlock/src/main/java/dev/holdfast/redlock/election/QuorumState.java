@@ -60,7 +60,7 @@ final class QuorumState {
     }
 
     /** Returns the leadership state of a process that does not lead: starting, following, or without a quorum. */
-    Leadership nonLeaderState(List<NodeStatus> nodes, Optional<Holder> holder) {
+    Leadership leadershipWhenNotLeading(List<NodeStatus> nodes, Optional<Holder> holder) {
         if (countVotingNodes(nodes) >= quorumSize) {
             return new Leadership.Following(holder);
         }

@@ -136,7 +136,7 @@ final class ShardDemand {
      * The reason to report when the pod gives up all its shards. A poll timeout counts as {@link Reason#UNHEALTHY},
      * because the unresponsive application may still be working.
      */
-    Reason leaveReason() {
+    Reason reasonForGivingUpShards() {
         if (isStopped) {
             return Reason.STOPPED;
         }

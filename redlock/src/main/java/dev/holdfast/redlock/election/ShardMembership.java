@@ -83,7 +83,7 @@ final class ShardMembership {
      * When the roster last showed an entry that this pod wrote before this process started; null if it never did. The
      * application may still be working under a validity that the earlier process granted.
      */
-    private @Nullable Tick previousProcessEntrySeenAt;
+    private @Nullable Tick entryFromBeforeRestartSeenAt;
 
     private long previousProcessLeaseMillis;
 
@@ -351,7 +351,7 @@ final class ShardMembership {
      */
     private void giveUpUnwantedShards(ShardPlanExecutor executor, Tick now) {
         if (!isParticipating(now)) {
-            executor.handOverAll(otherMembers, shardDemand.leaveReason());
+            executor.handOverAll(otherMembers, shardDemand.reasonForGivingUpShards());
         } else if (executor.ownedShardMask() != 0 && isRosterEntryRenewalOverdue(now)) {
             executor.handOverAll(otherMembers, Reason.HANDED_OVER);
         } else if (!shardDemand.acceptsShards()) {
@@ -458,7 +458,7 @@ final class ShardMembership {
             }
         };
         return () -> roster.enlist(text, entryTtl, onRead, () -> {
-            onEntryStoredWithQuarantinedNodes(writtenState, now);
+            onEntryStoredByPartlyQuarantinedQuorum(writtenState, now);
             onRead.accept(Optional.empty());
         });
     }
@@ -468,7 +468,7 @@ final class ShardMembership {
      * already a member, the write renews its membership, because no pod with a different shard count can have joined in
      * the meantime. Otherwise the write does not count, because those nodes may have lost the entry of such a pod.
      */
-    private synchronized void onEntryStoredWithQuarantinedNodes(MemberState writtenState, Tick sent) {
+    private synchronized void onEntryStoredByPartlyQuarantinedQuorum(MemberState writtenState, Tick sent) {
         if ((writtenState == MemberState.TAKES || writtenState == MemberState.FULL)
                 && isMembershipValid(environment.now())) {
             membershipRenewedAt = sent;
@@ -504,8 +504,8 @@ final class ShardMembership {
     }
 
     private boolean mayPreviousProcessStillHoldShards() {
-        return previousProcessEntrySeenAt != null
-                && environment.now().leastSince(previousProcessEntrySeenAt)
+        return entryFromBeforeRestartSeenAt != null
+                && environment.now().leastSince(entryFromBeforeRestartSeenAt)
                         < MILLISECONDS.toNanos(previousProcessLeaseMillis);
     }
 
@@ -558,7 +558,7 @@ final class ShardMembership {
     private void updateOtherMembers(List<RosterEntry> entries, Tick now) {
         for (RosterEntry entry : entries) {
             if (ownEntry.joinedAtMicros() == 0 && entry.pod().equals(ownEntry.pod()) && entry.mayBeWorkingOnShard()) {
-                previousProcessEntrySeenAt = now;
+                entryFromBeforeRestartSeenAt = now;
                 previousProcessLeaseMillis = entry.maxSafeLeaseMillis();
             }
         }

@@ -126,7 +126,7 @@ final class ShardPlanExecutor {
         List<String> standbys = next.standbys();
         List<String> secondStandbys = next.secondStandbys();
         for (int shard = 0; shard < isShardWanted.length; shard++) {
-            elections.get(shard).setStandbyPod(standbys.get(shard).equals(own.pod()) ? NO_POD : standbys.get(shard));
+            elections.get(shard).setStandbyPodForShard(standbys.get(shard).equals(own.pod()) ? NO_POD : standbys.get(shard));
             boolean isStandby = standbys.get(shard).equals(own.pod())
                     || secondStandbys.get(shard).equals(own.pod());
             if (planned.get(shard).equals(own.pod())
@@ -142,7 +142,7 @@ final class ShardPlanExecutor {
             // earlier than this pod, and act on a roster that still shows this pod as waiting.
             boolean mayArrive = !plan.isOwned(shard) || rebalanced.get(shard).equals(own.pod());
             if (holds(shard)) {
-                handOverIfSuccessorWaits(shard, planned.get(shard), others);
+                handOverIfSuccessorIsInQueue(shard, planned.get(shard), others);
             } else if (own.toPlanMember().acceptsShards()
                     && (isRecentlyPlanned || (isShardWanted[shard] && mayArrive))) {
                 contendFor(shard);
@@ -166,7 +166,7 @@ final class ShardPlanExecutor {
      * Hands a shard over to its planned owner, but only if that pod is already waiting for it. Otherwise a standby
      * would acquire the shard, and it would have to move a second time.
      */
-    private void handOverIfSuccessorWaits(int shard, String planned, List<RosterEntry> others) {
+    private void handOverIfSuccessorIsInQueue(int shard, String planned, List<RosterEntry> others) {
         if (others.stream().anyMatch(other -> other.pod().equals(planned) && other.isWaitingForShard(shard))) {
             giveUp(shard, Reason.HANDED_OVER, planned);
         }

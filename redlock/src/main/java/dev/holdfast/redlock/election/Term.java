@@ -35,8 +35,8 @@ final class Term {
 
     private static final String SHARDS_FIELD_PREFIX = " shards=";
     private static final String WORKER_FIELD_PREFIX = " worker=";
-    private static final String HAND_OVER_START_FIELD_PREFIX = " leaving=";
-    private static final String WORKER_RESERVED_AT_FIELD_PREFIX = " kept=";
+    private static final String PREFIX_OF_HAND_OVER_START_TIME = " leaving=";
+    private static final String PREFIX_OF_WORKER_RESERVATION_TIME = " kept=";
 
     /**
      * The valid worker ids. They contain no spaces, so that they cannot be mistaken for another field of the saved
@@ -230,11 +230,11 @@ final class Term {
                     successor
                             + (workerId.isEmpty() ? "" : WORKER_FIELD_PREFIX + workerId)
                             + (handOverStartedAt.isPresent() || workerReservedAt.isPresent()
-                                    ? HAND_OVER_START_FIELD_PREFIX
+                                    ? PREFIX_OF_HAND_OVER_START_TIME
                                     : "")
                             + handOverStartedAt.map(Tick::toText).orElse("")
                             + workerReservedAt
-                                    .map(tick -> WORKER_RESERVED_AT_FIELD_PREFIX + tick.toText())
+                                    .map(tick -> PREFIX_OF_WORKER_RESERVATION_TIME + tick.toText())
                                     .orElse("")
                             + (shardCount == 0 ? "" : SHARDS_FIELD_PREFIX + shardCount));
         }
@@ -249,8 +249,8 @@ final class Term {
                 return Optional.empty();
             }
             String[] last = parts[5].split(SHARDS_FIELD_PREFIX, 2);
-            String[] kept = last[0].split(WORKER_RESERVED_AT_FIELD_PREFIX, 2);
-            String[] leaving = kept[0].split(HAND_OVER_START_FIELD_PREFIX, 2);
+            String[] kept = last[0].split(PREFIX_OF_WORKER_RESERVATION_TIME, 2);
+            String[] leaving = kept[0].split(PREFIX_OF_HAND_OVER_START_TIME, 2);
             String[] names = leaving[0].split(WORKER_FIELD_PREFIX, 2);
             try {
                 return Optional.of(new SavedTerm(
