@@ -161,7 +161,7 @@ public final class ClusterBoard {
                 .toList();
         clusterNameOwnership = before.updatedFromStoredIdentities(
                 responses.stream()
-                        .map(nodeResponse -> identityStoredUnderOwnName(set, nodeResponse.reports))
+                        .map(nodeResponse -> identityInReportWithOwnClusterName(set, nodeResponse.reports))
                         .toList(),
                 outcomes.size(),
                 replaces);
@@ -180,7 +180,7 @@ public final class ClusterBoard {
                 responses.size() < quorum ? Map.of() : summarizeLocks(locks, responses, quorum));
     }
 
-    private static String identityStoredUnderOwnName(NodeSet set, Map<String, ClusterReport> reports) {
+    private static String identityInReportWithOwnClusterName(NodeSet set, Map<String, ClusterReport> reports) {
         ClusterReport own = reports.get(set.clusters().getFirst());
         return own == null ? ClusterNameClaim.NO_IDENTITY : own.identity();
     }
@@ -202,7 +202,7 @@ public final class ClusterBoard {
             ClusterReport.parse(stringOrEmpty(texts, i), now).ifPresent(found -> reports.put(cluster, found));
         }
         String own = set.clusters().getFirst();
-        if (!report.servers().isEmpty() && claim.mayOverwriteReportOf(identityStoredUnderOwnName(set, reports))) {
+        if (!report.servers().isEmpty() && claim.mayOverwriteReportOf(identityInReportWithOwnClusterName(set, reports))) {
             Object stored = connection.call(command(
                             Command.EVAL,
                             COMPARE_AND_SET_SCRIPT,

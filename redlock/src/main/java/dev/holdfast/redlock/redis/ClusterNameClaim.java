@@ -54,7 +54,7 @@ record ClusterNameClaim(
             List<String> storedIdentities, int nodeCount, String replacedClusterIdentity) {
         int quorum = NodeCalls.quorum(nodeCount);
         List<String> claimants = storedIdentities.stream()
-                .filter(claimant -> isEligibleOwner(claimant, replacedClusterIdentity))
+                .filter(claimant -> mayOwnClusterName(claimant, replacedClusterIdentity))
                 .toList();
         // Rank the identities by the number of Redis nodes that have their report, and then alphabetically. All
         // competing clusters must compute the same ranking.
@@ -67,7 +67,7 @@ record ClusterNameClaim(
                 .filter(claimant -> Collections.frequency(claimants, claimant) >= quorum)
                 .findFirst();
         String known = withQuorum.orElse(
-                isEligibleOwner(lastKnownOwner, replacedClusterIdentity) ? lastKnownOwner : NO_IDENTITY);
+                mayOwnClusterName(lastKnownOwner, replacedClusterIdentity) ? lastKnownOwner : NO_IDENTITY);
         if (!known.equals(NO_IDENTITY) && !known.equals(ownIdentity)) {
             return new ClusterNameClaim(ownIdentity, false, known, Optional.of(known), Set.of());
         }
@@ -87,7 +87,7 @@ record ClusterNameClaim(
         return new ClusterNameClaim(ownIdentity, withQuorum.isPresent(), known, ahead, losers);
     }
 
-    private boolean isEligibleOwner(String clusterIdentity, String replacedClusterIdentity) {
+    private boolean mayOwnClusterName(String clusterIdentity, String replacedClusterIdentity) {
         return clusterIdentity.equals(ownIdentity)
                 || !(clusterIdentity.equals(NO_IDENTITY) || clusterIdentity.equals(replacedClusterIdentity));
     }

@@ -19,7 +19,7 @@ import redis.clients.jedis.exceptions.JedisAccessControlException;
  * @hidden
  */
 public final class KeptKeys {
-    private static final byte[] KEEP_FOR_ENTRIES_SCRIPT = Scripts.readScript("kept.lua");
+    private static final byte[] SCRIPT_TO_COPY_KEEP_FOR_ENTRIES = Scripts.readScript("kept.lua");
 
     private KeptKeys() {}
 
@@ -65,7 +65,7 @@ public final class KeptKeys {
             int node,
             NodeConnection target) {
         String state = Handshake.parseInfo(target.info()).getOrDefault("run_id", "") + ' ' + states;
-        if (target.call(command(Command.GET, set.keys().keepForEntriesCopiedMarkerKey())) instanceof byte[] known
+        if (target.call(command(Command.GET, set.keys().keyThatMarksKeepForCopyDone())) instanceof byte[] known
                 && new String(known, UTF_8).equals(state)) {
             return true;
         }
@@ -82,7 +82,7 @@ public final class KeptKeys {
         // The user of an external node may lack the permission to SCAN. Record the copy as done then, because retries
         // would fill the server's ACL LOG.
         if (isComplete || (set.external() && !hasScanPermission(target))) {
-            target.call(command(Command.SET, set.keys().keepForEntriesCopiedMarkerKey(), state));
+            target.call(command(Command.SET, set.keys().keyThatMarksKeepForCopyDone(), state));
         }
         return isComplete;
     }
@@ -91,7 +91,7 @@ public final class KeptKeys {
         String cursor = "0";
         do {
             List<?> step = (List<?>) source.call(new CommandArguments(Command.EVAL)
-                    .add(KEEP_FOR_ENTRIES_SCRIPT)
+                    .add(SCRIPT_TO_COPY_KEEP_FOR_ENTRIES)
                     .add(0)
                     .add(cursor)
                     .add(keyPattern));
@@ -100,7 +100,7 @@ public final class KeptKeys {
                     step.stream().skip(1).<List<?>>map(entry -> (List<?>) entry).toList();
             if (!entries.isEmpty()) {
                 CommandArguments write = new CommandArguments(Command.EVAL)
-                        .add(KEEP_FOR_ENTRIES_SCRIPT)
+                        .add(SCRIPT_TO_COPY_KEEP_FOR_ENTRIES)
                         .add(entries.size());
                 entries.forEach(entry -> write.add(entry.getFirst()));
                 entries.forEach(entry -> write.add(entry.get(1)).add(Replies.stringAt(entry, 2)));

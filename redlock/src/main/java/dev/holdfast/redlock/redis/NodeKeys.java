@@ -85,7 +85,7 @@ final class NodeKeys {
      * The key in which {@link KeptKeys} records that it has copied the {@code keepFor} entries to this Redis node, so
      * that it does not repeat the copy.
      */
-    String keepForEntriesCopiedMarkerKey() {
+    String keyThatMarksKeepForCopyDone() {
         return prefix + "copied";
     }
 

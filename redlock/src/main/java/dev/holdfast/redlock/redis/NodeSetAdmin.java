@@ -62,7 +62,7 @@ public final class NodeSetAdmin {
                 Handshake handshake = new Handshake(set, node);
                 NodeConnection connection = handshake.openConnection(resolver);
                 connections.add(connection);
-                requests.add(buildFreshNodeAdmitRequest(set, handshake.checkAndReadStatus(connection), floor));
+                requests.add(buildRequestToAdmitNewNode(set, handshake.checkAndReadStatus(connection), floor));
             }
             for (node = 0; node < nodes; node++) {
                 List<?> answer = new Handshake(set, node).sendNodeRequest(connections.get(node), requests.get(node));
@@ -79,7 +79,7 @@ public final class NodeSetAdmin {
         }
     }
 
-    static Request.Admit buildFreshNodeAdmitRequest(NodeSet set, List<?> status, long floor) {
+    static Request.Admit buildRequestToAdmitNewNode(NodeSet set, List<?> status, long floor) {
         if (!Replies.stringAt(status, 0).equals("FORGOTTEN")
                 || !Replies.stringAt(status, 3).isEmpty()) {
             throw new IllegalStateException(

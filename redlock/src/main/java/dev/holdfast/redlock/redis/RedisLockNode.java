@@ -43,7 +43,7 @@ final class RedisLockNode implements LockNode {
      * caller continues once a quorum has replied, so the slowest Redis node often still has the previous call in
      * flight.
      */
-    private static final int MAX_PIPELINE_DEPTH_FOR_QUEUED_REQUESTS = 2;
+    private static final int MAX_CALLS_IN_FLIGHT_BEFORE_BATCHING = 2;
 
     /**
      * The maximum number of requests in one call. It also limits the calls in flight when subscription commands and
@@ -392,7 +392,7 @@ final class RedisLockNode implements LockNode {
         while (connection != null
                 && ((!priorityCalls.isEmpty() && callsInFlight.size() < MAX_BATCH_SIZE)
                         || (!nextQueueToSend().isEmpty()
-                                && callsInFlight.size() < MAX_PIPELINE_DEPTH_FOR_QUEUED_REQUESTS))) {
+                                && callsInFlight.size() < MAX_CALLS_IN_FLIGHT_BEFORE_BATCHING))) {
             NodeCall call = priorityCalls.isEmpty() ? takeNextBatch() : priorityCalls.remove();
             if (call != null) {
                 write(connection, call);
@@ -563,7 +563,7 @@ final class RedisLockNode implements LockNode {
     private void retryOnOutOfMemoryNode(List<PendingRequest> refused, AdmissionMarker callMarker) {
         List<PendingRequest> possible = new ArrayList<>(refused.size());
         for (PendingRequest pendingRequest : refused) {
-            Optional<Request> request = Scripts.reduceForOutOfMemoryNode(pendingRequest.request);
+            Optional<Request> request = Scripts.toRequestThatNeedsNoMemory(pendingRequest.request);
             if (request.isPresent()) {
                 pendingRequest.request = request.get();
                 possible.add(pendingRequest);

@@ -196,7 +196,7 @@ final class Scripts {
 
     /**
      * Whether requests that need no more memory, such as renewals, still work on a Redis node that is out of memory.
-     * That requires Redis functions instead of plain scripts. See {@link #reduceForOutOfMemoryNode(Request)}.
+     * That requires Redis functions instead of plain scripts. See {@link #toRequestThatNeedsNoMemory(Request)}.
      */
     boolean supportsOutOfMemoryNodes() {
         return set.functions();
@@ -206,7 +206,7 @@ final class Scripts {
      * Returns a version of the request that a Redis node can execute while it is out of memory, such as a release
      * without its successor. Returns empty if there is none, as for an acquisition.
      */
-    static Optional<Request> reduceForOutOfMemoryNode(Request request) {
+    static Optional<Request> toRequestThatNeedsNoMemory(Request request) {
         return switch (request) {
             case Request.Renew _, Request.Commit _, Request.Keep _ -> Optional.of(request);
             case Request.Release release -> Optional.of(release.withoutSuccessor());
@@ -223,7 +223,7 @@ final class Scripts {
     /**
      * Encodes a batch of lock requests as one command.
      *
-     * @param memoryMode the memory mode. With {@code FULL}, all requests must come from {@link #reduceForOutOfMemoryNode(Request)}
+     * @param memoryMode the memory mode. With {@code FULL}, all requests must come from {@link #toRequestThatNeedsNoMemory(Request)}
      */
     CommandArguments encodeLockRequests(
             List<Request.OnLock> requests,

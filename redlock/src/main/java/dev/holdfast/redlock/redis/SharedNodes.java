@@ -43,7 +43,7 @@ public final class SharedNodes {
      * The end offset for reading an admission marker with GETRANGE. No real marker is longer. The read is limited
      * because a set's own user can write a value that exceeds the maximum reply size.
      */
-    private static final String ADMISSION_MARKER_GETRANGE_END = "1023";
+    private static final String MAX_OFFSET_TO_READ_OF_ADMISSION_MARKER = "1023";
 
     /**
      * The delay between removing an old password from one Redis node and from the next. The removal disconnects the
@@ -157,7 +157,7 @@ public final class SharedNodes {
             Handshake handshake = new Handshake(set, node);
             List<?> answer = handshake.sendNodeRequest(
                     connection,
-                    NodeSetAdmin.buildFreshNodeAdmitRequest(set, handshake.checkAndReadStatus(connection), floor));
+                    NodeSetAdmin.buildRequestToAdmitNewNode(set, handshake.checkAndReadStatus(connection), floor));
             if (Replies.stringAt(answer, 0).equals("1")) {
                 admitted.add(uid);
             }
@@ -258,7 +258,7 @@ public final class SharedNodes {
             for (int from = 0; from < all.size(); from += BATCH_SIZE) {
                 List<String> some = all.subList(from, Math.min(from + BATCH_SIZE, all.size()));
                 some.forEach(uid -> connection.bufferCommand(command(
-                        Command.GETRANGE, new NodeKeys(uid).admissionMarkerKey(), "0", ADMISSION_MARKER_GETRANGE_END)));
+                        Command.GETRANGE, new NodeKeys(uid).admissionMarkerKey(), "0", MAX_OFFSET_TO_READ_OF_ADMISSION_MARKER)));
                 List<?> markers = connection.getMany(some.size());
                 for (int i = 0; i < some.size(); i++) {
                     if (markers.get(i) instanceof byte[] marker

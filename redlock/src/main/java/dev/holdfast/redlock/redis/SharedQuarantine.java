@@ -47,13 +47,13 @@ public final class SharedQuarantine implements AutoCloseable {
     private final Environment environment = new SystemEnvironment();
     private final List<SharedConnection> nodeConnections;
     private final Map<String, Redlock> enginesByUid = new HashMap<>();
-    private final IntConsumer quarantinesEndedByWallClockListener;
+    private final IntConsumer wallClockTokenFallbackListener;
     /**
      * How many quarantines the open engines had ended with fencing tokens taken from the wall clock
      * ({@link NodeStatus#recoveredByClock}), when the listener was last notified. The next notification reports only
      * the increase.
      */
-    private int reportedQuarantinesEndedByWallClock;
+    private int reportedWallClockTokenFallbackCount;
 
     private Environment.Timer idleTimer = () -> {};
     /**
@@ -90,7 +90,7 @@ public final class SharedQuarantine implements AutoCloseable {
      */
     public SharedQuarantine(NodeSet nodes, Optional<NodeResolver> resolver, IntConsumer onClockRecoveries) {
         this.nodes = nodes;
-        this.quarantinesEndedByWallClockListener = onClockRecoveries;
+        this.wallClockTokenFallbackListener = onClockRecoveries;
         this.sharedNodes = new SharedNodes(nodes, resolver);
         this.nodeConnections = IntStream.range(0, nodes.nodes().size())
                 .mapToObj(SharedConnection::new)
@@ -148,8 +148,8 @@ public final class SharedQuarantine implements AutoCloseable {
             }
         }
         enginesByUid.keySet().retainAll(uids);
-        quarantinesEndedByWallClockListener.accept(total - reportedQuarantinesEndedByWallClock);
-        reportedQuarantinesEndedByWallClock = ofOpenEngines;
+        wallClockTokenFallbackListener.accept(total - reportedWallClockTokenFallbackCount);
+        reportedWallClockTokenFallbackCount = ofOpenEngines;
     }
 
     /**
