@@ -54,7 +54,7 @@ final class ApplicationProbe implements AutoCloseable {
      * The current fencing token while the program that holdfast-run has started has not passed its first health check.
      * It is 0 at all other times.
      */
-    private volatile long fencingTokenUntilFirstHealthyProbe;
+    private volatile long fencingTokenOfNotYetHealthyProgram;
 
     private boolean isClosed;
     private volatile Optional<String> unhealthyReason = Optional.empty();
@@ -107,7 +107,7 @@ final class ApplicationProbe implements AutoCloseable {
      */
     Optional<String> unhealthyReason() {
         return unhealthyReason.or(() -> election.term()
-                .filter(term -> term.fencingToken() == fencingTokenUntilFirstHealthyProbe && !term.isHandingOver())
+                .filter(term -> term.fencingToken() == fencingTokenOfNotYetHealthyProgram && !term.isHandingOver())
                 .map(_ -> "the program does not pass appHealth yet"));
     }
 
@@ -144,7 +144,7 @@ final class ApplicationProbe implements AutoCloseable {
         if (failure.isEmpty()) {
             supervisedProgramStartingSince = null;
         }
-        fencingTokenUntilFirstHealthyProbe = supervisedProgramStartingSince == null ? 0 : lastSeenFencingToken;
+        fencingTokenOfNotYetHealthyProgram = supervisedProgramStartingSince == null ? 0 : lastSeenFencingToken;
         if (supervisedProgramStartingSince == null) {
             return failure;
         }

@@ -32,7 +32,7 @@ final class OrphanedKeys {
     void onContainerRestarts(ContainerRestarts updated) {
         containerRestarts = updated;
         if (!updated.hasAnyRestartedSince(wallClock.instant().minus(POST_RESTART_GRACE_PERIOD))) {
-            autoRenewKeysUnusedSinceRestart()
+            autoRenewKeysUnusedSinceContainerRestart()
                     .filter(key -> updated.haveAllRestartedSince(lastUsedAt(key)))
                     .forEach(KeyLease::releaseAsAbandoned);
         }
@@ -43,12 +43,12 @@ final class OrphanedKeys {
      * another container may rely on them.
      */
     long countPossiblyOrphanedKeys(String lock) {
-        return autoRenewKeysUnusedSinceRestart()
+        return autoRenewKeysUnusedSinceContainerRestart()
                 .filter(key -> key.lock().equals(lock))
                 .count();
     }
 
-    private Stream<KeyLease> autoRenewKeysUnusedSinceRestart() {
+    private Stream<KeyLease> autoRenewKeysUnusedSinceContainerRestart() {
         return keyLeaseRegistry.heldLeases().stream()
                 .filter(key -> key.autoRenew() && key.caller().kind() != Caller.Kind.STREAM)
                 .filter(key -> containerRestarts.hasAnyRestartedSince(lastUsedAt(key)));

@@ -47,7 +47,7 @@ final class Priority {
      */
     private final boolean canApplicationLowerPriority;
 
-    private Optional<IdleUntil> idleUntil = Optional.empty();
+    private Optional<IdleUntil> eventThatEndsIdlePriority = Optional.empty();
     private Standing priorityFromContainerState = Standing.WORKS;
     private WorkerReport workerReport = WorkerReport.INITIAL;
     private boolean isCpuStarved;
@@ -74,8 +74,8 @@ final class Priority {
         });
     }
 
-    synchronized void setIdleUntil(Optional<IdleUntil> updated) {
-        idleUntil = updated.filter(_ -> canApplicationLowerPriority);
+    synchronized void setEventThatEndsIdlePriority(Optional<IdleUntil> updated) {
+        eventThatEndsIdlePriority = updated.filter(_ -> canApplicationLowerPriority);
         publishPriorityAndFlags();
         scheduleCheckForWaitingPod();
     }
@@ -140,7 +140,7 @@ final class Priority {
      * and counts as degraded, which ranks above idle.
      */
     private Standing maxPriorityWhileUnreachable() {
-        return isIdleUntilSetTo(IdleUntil.Ready) ? Standing.FAILING : Standing.DEGRADED;
+        return isIdlePriorityEndedBy(IdleUntil.Ready) ? Standing.FAILING : Standing.DEGRADED;
     }
 
     /**
@@ -155,12 +155,12 @@ final class Priority {
      * Whether this pod counts as idle because it has never been ready. Always false under holdfast-run, because a
      * standby runs no program there, so its readiness says nothing.
      */
-    synchronized boolean isIdleBecauseNeverReady() {
-        return isIdleUntilSetTo(IdleUntil.Ready) && wasNeverReady && !election.isSupervised();
+    synchronized boolean hasIdlePriorityBecausePodWasNeverReady() {
+        return isIdlePriorityEndedBy(IdleUntil.Ready) && wasNeverReady && !election.isSupervised();
     }
 
-    private boolean isIdleBecauseLockNeverRequested() {
-        return isIdleUntilSetTo(IdleUntil.Asked) && workerReport.demand() == Demand.NONE;
+    private boolean hasIdlePriorityBecauseAppNeverRequestedLock() {
+        return isIdlePriorityEndedBy(IdleUntil.Asked) && workerReport.demand() == Demand.NONE;
     }
 
     /**
@@ -169,11 +169,11 @@ final class Priority {
      * requested the lock should hand it over to this pod.
      */
     private boolean isApplicationWaitingForLock() {
-        return isIdleUntilSetTo(IdleUntil.Asked) && workerReport.demand() == Demand.STEADY;
+        return isIdlePriorityEndedBy(IdleUntil.Asked) && workerReport.demand() == Demand.STEADY;
     }
 
-    private boolean isIdleUntilSetTo(IdleUntil condition) {
-        return idleUntil.equals(Optional.of(condition));
+    private boolean isIdlePriorityEndedBy(IdleUntil condition) {
+        return eventThatEndsIdlePriority.equals(Optional.of(condition));
     }
 
     private Standing computePriority() {
@@ -189,7 +189,7 @@ final class Priority {
             // pod still ranks above an IDLE one, whose application has never requested the lock.
             return isApplicationWaitingForLock() ? Standing.DEGRADED : Standing.STARTING;
         }
-        if (isIdleBecauseLockNeverRequested() || isIdleBecauseNeverReady()) {
+        if (hasIdlePriorityBecauseAppNeverRequestedLock() || hasIdlePriorityBecausePodWasNeverReady()) {
             return Standing.IDLE;
         }
         boolean isUnreliable = workerReport.isCrashLooping() || workerReport.hasSupervisedProgramFailedToStart();
@@ -221,7 +221,7 @@ final class Priority {
 
     /** The current term, if the application has never requested the lock and no hand-over has begun. */
     private synchronized Optional<ActiveTerm> currentTermIfAppNeverRequestedLock() {
-        return election.term().filter(term -> isIdleBecauseLockNeverRequested() && !term.isHandingOver());
+        return election.term().filter(term -> hasIdlePriorityBecauseAppNeverRequestedLock() && !term.isHandingOver());
     }
 
     /**

@@ -84,7 +84,7 @@ final class ServedLeader implements ServedLock {
     public synchronized void start() {
         election.suspend(config.suspend());
         preferenceRank.setPreferredLabels(config.preferredLabels());
-        priority.setIdleUntil(config.idleUntil());
+        priority.setEventThatEndsIdlePriority(config.idleUntil());
         priority.setHandOverTimeoutConfigured(config.handOverTimeout().isPresent());
         config.appHealth().ifPresent(health -> {
             boolean presumedHealthy = startPolicy.isPresumedHealthyBeforeFirstProbe() || hasResumedSavedLease;
@@ -101,7 +101,7 @@ final class ServedLeader implements ServedLock {
         // only it knows when a hand-over would not just pass the lock to another pod.
         election.suspend(updated.suspend());
         preferenceRank.setPreferredLabels(updated.preferredLabels());
-        priority.setIdleUntil(updated.idleUntil());
+        priority.setEventThatEndsIdlePriority(updated.idleUntil());
         election.setHandOverTimeout(updated.handOverTimeout());
         priority.setHandOverTimeoutConfigured(updated.handOverTimeout().isPresent());
         if (!updated.lock().equals(before.lock())) {
@@ -130,7 +130,7 @@ final class ServedLeader implements ServedLock {
         healthProbe.start();
     }
 
-    Optional<String> unhealthyReason() {
+    Optional<String> appHealthFailureReason() {
         return Optional.ofNullable(healthProbe).flatMap(ApplicationProbe::unhealthyReason);
     }
 
@@ -160,7 +160,7 @@ final class ServedLeader implements ServedLock {
 
     /** Starts a requested hand-over. Does nothing unless this pod leads with the request's fencing token. */
     void handOver(ResignRequest request) {
-        String successor = resolveSuccessor(request);
+        String successor = qualifySuccessorWithCluster(request);
         log.atInfo()
                 .addKeyValue("lock", name())
                 .addKeyValue("fencingToken", request.token())
@@ -180,10 +180,10 @@ final class ServedLeader implements ServedLock {
      * Makes the request's successor the preferred next holder whenever this term ends, without starting a hand-over.
      */
     void setPreferredSuccessor(ResignRequest request) {
-        election.nameSuccessor(request.token(), resolveSuccessor(request));
+        election.nameSuccessor(request.token(), qualifySuccessorWithCluster(request));
     }
 
-    private String resolveSuccessor(ResignRequest request) {
+    private String qualifySuccessorWithCluster(ResignRequest request) {
         return config.multiClusterSharing()
                 .map(sharing -> sharing.successor(request.successor()))
                 .orElse(request.successor());

@@ -83,7 +83,7 @@ record ServedLocks(List<ServedLock> all, Map<String, Redlock> enginesByNodeSetUi
     }
 
     /** Starts one {@link UnreachableWatch} for each node set that has Leader locks. */
-    void startWatchesForPodUnreachableMarks(PodConditions pod, Environment environment) {
+    void watchWhetherPodIsMarkedUnreachable(PodConditions pod, Environment environment) {
         ofType(ServedLeader.class)
                 .collect(groupingBy(ServedLeader::nodeSetUid, toMap(ServedLeader::name, ServedLeader::priority)))
                 .forEach((uid, locks) -> {
@@ -150,16 +150,16 @@ record ServedLocks(List<ServedLock> all, Map<String, Redlock> enginesByNodeSetUi
         ofType(ServedLeader.class).forEach(lock -> lock.priority().setHasBeenReady(hasBeenReady));
     }
 
-    boolean isIdleForAnyLockBecauseNeverReady() {
-        return ofType(ServedLeader.class).anyMatch(lock -> lock.priority().isIdleBecauseNeverReady());
+    boolean hasAnyIdlePriorityBecausePodWasNeverReady() {
+        return ofType(ServedLeader.class).anyMatch(lock -> lock.priority().hasIdlePriorityBecausePodWasNeverReady());
     }
 
     void onWorkerReport(String name, WorkerReport report) {
         findLeaderLock(name).ifPresent(lock -> lock.priority().onWorkerReport(report));
     }
 
-    Optional<String> unhealthyReason(String name) {
-        return findLeaderLock(name).flatMap(ServedLeader::unhealthyReason);
+    Optional<String> appHealthFailureReason(String name) {
+        return findLeaderLock(name).flatMap(ServedLeader::appHealthFailureReason);
     }
 
     void handOver(String name, ResignRequest request) {

@@ -45,10 +45,10 @@ record Shutdown(
     private static final Duration API_SERVER_TIMEOUT = Duration.ofSeconds(1);
 
     /** How much longer shutdown waits for a slow API server, to learn whether only the sidecar is being replaced. */
-    private static final Duration SLOW_API_SERVER_EXTRA_TIMEOUT = Duration.ofSeconds(4);
+    private static final Duration EXTRA_WAIT_FOR_SLOW_API_SERVER = Duration.ofSeconds(4);
 
     /** The approximate time from this process's exit until the kubelet reports that the pod has terminated. */
-    private static final Duration KUBELET_TERMINATION_REPORT_DELAY = Duration.ofSeconds(1);
+    private static final Duration DELAY_UNTIL_KUBELET_REPORTS_POD_TERMINATED = Duration.ofSeconds(1);
 
     /**
      * How long shutdown waits for outstanding Redis requests, such as lock releases, before it closes the connections.
@@ -107,7 +107,7 @@ record Shutdown(
                 || (pod.failedRequestCount() == failures
                         && savedState.isSavingLeases()
                         && response.completeOnTimeout(
-                                        false, SLOW_API_SERVER_EXTRA_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)
+                                        false, EXTRA_WAIT_FOR_SLOW_API_SERVER.toMillis(), TimeUnit.MILLISECONDS)
                                 .join());
     }
 
@@ -160,7 +160,7 @@ record Shutdown(
             if (hasEnded.isDone()
                     && !hasEnded.join()
                     && podTermination.isKillImminent()
-                    && isValidityGrantedBeyondPodTermination()) {
+                    && doesGrantedLockValidityOutlastPod()) {
                 serveLastRequests(sigtermAt);
                 return;
             }
@@ -190,8 +190,8 @@ record Shutdown(
      * Whether the application was guaranteed a lock or shard beyond the time at which the kubelet is expected to report
      * the pod as terminated. Always false while this pod holds keys of a Mutex lock.
      */
-    private boolean isValidityGrantedBeyondPodTermination() {
-        Duration reported = podTermination.servingTimeAfterSigterm().plus(KUBELET_TERMINATION_REPORT_DELAY);
+    private boolean doesGrantedLockValidityOutlastPod() {
+        Duration reported = podTermination.servingTimeAfterSigterm().plus(DELAY_UNTIL_KUBELET_REPORTS_POD_TERMINATED);
         return keyLeaseRegistry.heldLeases().isEmpty()
                 && locks.elections().anyMatch(election -> election.promisedFor().compareTo(reported) > 0);
     }

@@ -116,7 +116,7 @@ public final class SidecarMain {
      * lost. Only the application itself can then stop its work. So the server delays the hand-over until the
      * application polls the lock or follows its events, and so would notice the loss.
      */
-    private volatile Optional<ApiServer> apiServerToAwaitWatcherBeforeHandOver = Optional.empty();
+    private volatile Optional<ApiServer> httpServerThatDelaysHandOvers = Optional.empty();
 
     private SidecarMain(SidecarConfig config, PreboundSocketTransport sockets) {
         this.config = config;
@@ -142,8 +142,8 @@ public final class SidecarMain {
         pod.observe(view -> environment.after(0, () -> orphans.onContainerRestarts(view.containerRestarts())));
         metrics.registerOrphanedKeysGauge(
                 locks.ofType(ServedMutex.class).map(ServedMutex::name).toList(), orphans::countPossiblyOrphanedKeys);
-        this.podTermination = new PodTerminationWatch(environment, pod, this::onKillDeadlineKnown);
-        new ReadinessWatch(environment, pod, locks::setHasBeenReady, locks::isIdleForAnyLockBecauseNeverReady).start();
+        this.podTermination = new PodTerminationWatch(environment, pod, this::onApplicationKillDeadlineKnown);
+        new ReadinessWatch(environment, pod, locks::setHasBeenReady, locks::hasAnyIdlePriorityBecausePodWasNeverReady).start();
         this.podWatch = startPolicy.startPodWatch(
                 environment,
                 pod,
@@ -310,7 +310,7 @@ public final class SidecarMain {
         savedState.resume(() -> locks.resumeSavedLeases(metrics));
         ApiServer api = createApiServer().onApplicationRequest(podWatch::onApplicationActivity);
         if (startPolicy.delaysHandOverUntilApplicationWatchesLock()) {
-            apiServerToAwaitWatcherBeforeHandOver = Optional.of(api);
+            httpServerThatDelaysHandOvers = Optional.of(api);
         }
         HealthServer health = createHealthServer()
                 .onPreStopHook(podTermination::onPreStopHook)
@@ -345,7 +345,7 @@ public final class SidecarMain {
         locks.start();
         // Connect to the Kubernetes API server last, because TLS would take event loop time from the first requests.
         podConditions.ifPresent(PodConditions::start);
-        podConditions.ifPresent(pod -> locks.startWatchesForPodUnreachableMarks(pod, environment));
+        podConditions.ifPresent(pod -> locks.watchWhetherPodIsMarkedUnreachable(pod, environment));
         configWatch.start();
         cpuWatch.start();
     }
@@ -372,7 +372,7 @@ public final class SidecarMain {
                 startPolicy.leaderLockKind(),
                 seen.workerHistoryByLock(),
                 cpuWatch::isStarved,
-                locks::unhealthyReason,
+                locks::appHealthFailureReason,
                 (lock, report) -> {
                     seen.put(lock, report.history());
                     workerReportLogger.onReport(lock, report);
@@ -396,7 +396,7 @@ public final class SidecarMain {
     }
 
     private void onHandOverRequest(String lock, ResignRequest request) {
-        apiServerToAwaitWatcherBeforeHandOver.ifPresentOrElse(
+        httpServerThatDelaysHandOvers.ifPresentOrElse(
                 api -> {
                     log.atInfo()
                             .addKeyValue("lock", lock)
@@ -428,7 +428,7 @@ public final class SidecarMain {
      * which the kubelet will kill it, and the pod acquires no more shards. If the application polls, its locks are also
      * released at that time.
      */
-    private void onKillDeadlineKnown(Duration timeUntilKill) {
+    private void onApplicationKillDeadlineKnown(Duration timeUntilKill) {
         enginesByNodeSetUid.values().forEach(nodes -> nodes.promiseNoMoreThan(timeUntilKill));
         locks.all().forEach(ServedLock::stopAcquiring);
         // Schedule the release only if the application polls, and so stops when its validity ends. Any other

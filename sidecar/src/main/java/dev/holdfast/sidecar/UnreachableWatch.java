@@ -34,7 +34,7 @@ final class UnreachableWatch {
      */
     private static final long POLL_INTERVAL_NANOS = Duration.ofSeconds(1).toNanos();
 
-    private final Roster rosterOfPodsMarkedUnreachable;
+    private final Roster unreachableMarksInRedis;
     private final Supplier<CompletableFuture<?>> resendPodConditions;
     private final Environment environment;
     private final Map<String, Priority> priorityByLock;
@@ -43,7 +43,7 @@ final class UnreachableWatch {
      * The locks for which the operator has marked this pod as unreachable. Each future completes when the API server
      * has responded to this pod again.
      */
-    private final Map<String, CompletableFuture<?>> apiServerReachableAgainByMarkedLock = new HashMap<>();
+    private final Map<String, CompletableFuture<?>> apiServerResponseFutureByMarkedLock = new HashMap<>();
 
     private boolean isPolling;
 
@@ -55,19 +55,19 @@ final class UnreachableWatch {
      * @param priorityByLock the priority of each Leader lock, by the lock's name
      */
     UnreachableWatch(
-            Roster rosterOfPodsMarkedUnreachable,
+            Roster unreachableMarksInRedis,
             Supplier<CompletableFuture<?>> resendPodConditions,
             Environment environment,
             Map<String, Priority> priorityByLock) {
-        this.rosterOfPodsMarkedUnreachable = rosterOfPodsMarkedUnreachable;
+        this.unreachableMarksInRedis = unreachableMarksInRedis;
         this.resendPodConditions = resendPodConditions;
         this.environment = environment;
         this.priorityByLock = Map.copyOf(priorityByLock);
     }
 
     void start() {
-        rosterOfPodsMarkedUnreachable.watch(
-                () -> readUnreachableMarks(markedLocks -> markedLocks.ifPresent(this::applyUnreachableMarks)));
+        unreachableMarksInRedis.watch(
+                () -> readLocksForWhichPodIsMarkedUnreachable(markedLocks -> markedLocks.ifPresent(this::updatePrioritiesFromUnreachableMarks)));
     }
 
     /**
@@ -75,16 +75,16 @@ final class UnreachableWatch {
      * a quorum. The callback runs on a timer thread, because it is synchronized and the engine's threads must not
      * block.
      */
-    private void readUnreachableMarks(Consumer<Optional<Set<String>>> onRead) {
-        rosterOfPodsMarkedUnreachable.enlist(
+    private void readLocksForWhichPodIsMarkedUnreachable(Consumer<Optional<Set<String>>> onRead) {
+        unreachableMarksInRedis.enlist(
                 "", Duration.ZERO, read -> environment.after(0, () -> onRead.accept(read.map(Map::keySet))));
     }
 
-    private synchronized void applyUnreachableMarks(Set<String> markedLocks) {
+    private synchronized void updatePrioritiesFromUnreachableMarks(Set<String> markedLocks) {
         priorityByLock.forEach((lock, priority) -> {
-            CompletableFuture<?> response = apiServerReachableAgainByMarkedLock.get(lock);
+            CompletableFuture<?> response = apiServerResponseFutureByMarkedLock.get(lock);
             if (response == null && markedLocks.contains(lock)) {
-                apiServerReachableAgainByMarkedLock.put(lock, resendPodConditions.get());
+                apiServerResponseFutureByMarkedLock.put(lock, resendPodConditions.get());
                 priority.setUnreachableFromKubernetes(true);
                 log.atWarn()
                         .addKeyValue("lock", lock)
@@ -93,21 +93,21 @@ final class UnreachableWatch {
             } else if (response != null && response.isDone() && !markedLocks.contains(lock)) {
                 // A missing mark does not prove that the pod is reachable, because the mark also disappears when the
                 // Pod object is deleted. So the API server must have responded too.
-                apiServerReachableAgainByMarkedLock.remove(lock);
+                apiServerResponseFutureByMarkedLock.remove(lock);
                 priority.setUnreachableFromKubernetes(false);
                 log.atInfo().addKeyValue("lock", lock).log("the operator reaches this pod again");
             }
         });
-        if (!isPolling && !apiServerReachableAgainByMarkedLock.isEmpty()) {
+        if (!isPolling && !apiServerResponseFutureByMarkedLock.isEmpty()) {
             isPolling = true;
-            environment.after(POLL_INTERVAL_NANOS, () -> readUnreachableMarks(this::onPollResult));
+            environment.after(POLL_INTERVAL_NANOS, () -> readLocksForWhichPodIsMarkedUnreachable(this::onPollResult));
         }
     }
 
     private synchronized void onPollResult(Optional<Set<String>> markedLocks) {
         isPolling = false;
-        applyUnreachableMarks(markedLocks.orElseGet(() -> Set.copyOf(apiServerReachableAgainByMarkedLock.keySet())));
-        apiServerReachableAgainByMarkedLock
+        updatePrioritiesFromUnreachableMarks(markedLocks.orElseGet(() -> Set.copyOf(apiServerResponseFutureByMarkedLock.keySet())));
+        apiServerResponseFutureByMarkedLock
                 .keySet()
                 .forEach(
                         lock -> Objects.requireNonNull(priorityByLock.get(lock)).yieldToReachablePod());

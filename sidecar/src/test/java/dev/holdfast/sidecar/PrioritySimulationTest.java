@@ -29,7 +29,7 @@ class PrioritySimulationTest {
     @ParameterizedTest
     @ValueSource(ints = {1, 3})
     void lockThatStaysWithAnIdlePodIsFound(int holders) {
-        assertThat(brokenRules(holders, pod -> pod.priority.setIdleUntil(Optional.empty())))
+        assertThat(brokenRules(holders, pod -> pod.priority.setEventThatEndsIdlePriority(Optional.empty())))
                 .containsOnly(Rule.IDLE_HOLDER_YIELDS, Rule.WAITING_POD_GOES_FIRST);
     }
 

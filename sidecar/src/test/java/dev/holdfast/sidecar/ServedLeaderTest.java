@@ -112,7 +112,7 @@ class ServedLeaderTest {
             @Nullable Flag flag) {
         Priority priority = start(start).priority();
 
-        priority.setIdleUntil(Optional.ofNullable(until));
+        priority.setEventThatEndsIdlePriority(Optional.ofNullable(until));
         priority.setPriorityFromContainerState(ofPod);
         priority.onWorkerReport(new WorkerReport(Status.NO_WORKER_HISTORY, History.NONE, false, false, demand));
         priority.setHasBeenReady(hasBeenReady);
@@ -125,7 +125,7 @@ class ServedLeaderTest {
     @ValueSource(booleans = {false, true})
     void idleHolderKeepsItsTermIfItsApplicationAsksBeforeTheHandOverBegins(boolean asks) {
         Priority priority = start(Start.Always).priority();
-        priority.setIdleUntil(Optional.of(IdleUntil.Asked));
+        priority.setEventThatEndsIdlePriority(Optional.of(IdleUntil.Asked));
         VirtualProcess other = new VirtualProcess(nodes);
         Election standby =
                 new VirtualElection(nodes.client("pod-b", LEASE, other), LOCK, other, ElectionFault.NONE).election;
@@ -164,7 +164,7 @@ class ServedLeaderTest {
         election.supervise();
         Priority priority = start(Start.Always).priority();
 
-        priority.setIdleUntil(Optional.of(IdleUntil.Ready));
+        priority.setEventThatEndsIdlePriority(Optional.of(IdleUntil.Ready));
         priority.setHasBeenReady(false);
 
         assertThat(standing()).isEqualTo(Standing.WORKS);

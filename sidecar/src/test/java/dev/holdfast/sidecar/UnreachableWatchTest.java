@@ -50,8 +50,8 @@ class UnreachableWatchTest {
             String why, Sidecar sidecar, IdleUntil idleUntil, Application other, boolean isOtherMarked, boolean moves) {
         SimulatedPod holder = start("first", sidecar, Application.WORKER);
         SimulatedPod standby = start("second", Sidecar.CURRENT, other);
-        holder.priority.setIdleUntil(Optional.of(idleUntil));
-        standby.priority.setIdleUntil(Optional.of(idleUntil));
+        holder.priority.setEventThatEndsIdlePriority(Optional.of(idleUntil));
+        standby.priority.setEventThatEndsIdlePriority(Optional.of(idleUntil));
         long token = holder.election.term().orElseThrow().fencingToken();
 
         mark(holder, LONG);
