@@ -93,7 +93,7 @@ public final class LimitedHttpServer extends ConnectionLimiter<ClientConnection>
      */
     private HttpServer createServer(Vertx vertx, Consumer<Exchange> handler) {
         return vertx.createHttpServer(serverOptions()).connectionHandler(this).requestHandler(request -> {
-            ClientConnection connection = findAndMarkUsed(request.connection());
+            ClientConnection connection = findAndMarkRecentlyUsed(request.connection());
             if (connection != null) {
                 handler.accept(connection.beginExchange(request));
             }

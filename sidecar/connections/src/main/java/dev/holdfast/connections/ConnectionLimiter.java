@@ -90,7 +90,7 @@ public abstract class ConnectionLimiter<C extends LimitedConnection> implements 
     protected abstract void closeOnTimeout(C connection);
 
     /** Looks up a connection, and marks it as the most recently used. Returns null if it has just been closed. */
-    protected final @Nullable C findAndMarkUsed(HttpConnection http) {
+    protected final @Nullable C findAndMarkRecentlyUsed(HttpConnection http) {
         return openConnections.get(http);
     }
 
@@ -189,7 +189,7 @@ public abstract class ConnectionLimiter<C extends LimitedConnection> implements 
                 .filter(LimitedConnection::isSubjectToRequestTimeout)
                 .toList();
         unfinished.stream()
-                .filter(it -> it.elapsedRequestTimeoutChecks++ >= PERIODIC_CHECKS_UNTIL_TIMEOUT)
+                .filter(it -> it.periodicChecksInCurrentRequestPhase++ >= PERIODIC_CHECKS_UNTIL_TIMEOUT)
                 .forEach(this::closeOnTimeout);
         if (unfinished.isEmpty()) { // Stop the timer, so that an idle process does not wake up.
             isRequestTimeoutTimerRunning = false;
@@ -200,7 +200,7 @@ public abstract class ConnectionLimiter<C extends LimitedConnection> implements 
     private void checkIdleTimeouts() {
         List.copyOf(openConnections.values()).stream()
                 .filter(it ->
-                        !it.isProcessingRequest() && it.elapsedIdleTimeoutChecks++ >= PERIODIC_CHECKS_UNTIL_TIMEOUT)
+                        !it.isProcessingRequest() && it.periodicChecksWhileIdle++ >= PERIODIC_CHECKS_UNTIL_TIMEOUT)
                 .forEach(this::closeOnTimeout);
     }
 

@@ -31,13 +31,13 @@ public abstract class LimitedConnection extends ByteToMessageDecoder {
      * How many periodic checks have found this connection idle since its last response. The limiter measures the idle
      * timeout by this count.
      */
-    int elapsedIdleTimeoutChecks;
+    int periodicChecksWhileIdle;
 
     /**
      * How many periodic checks have counted towards the request timeout since {@link #beginRequestPhase}. The limiter closes
      * the connection when the count gets too high.
      */
-    int elapsedRequestTimeoutChecks;
+    int periodicChecksInCurrentRequestPhase;
 
     private final HttpConnection http;
     private final Channel channel;
@@ -154,7 +154,7 @@ public abstract class LimitedConnection extends ByteToMessageDecoder {
      */
     protected final void beginRequestPhase() {
         requestPhaseStartNanos = System.nanoTime();
-        elapsedRequestTimeoutChecks = 0;
+        periodicChecksInCurrentRequestPhase = 0;
     }
 
     protected final void notifyLimiter() {
@@ -169,7 +169,7 @@ public abstract class LimitedConnection extends ByteToMessageDecoder {
     /** Resets the timeouts and resumes decoding. Call it when a response has been written. */
     protected final void onResponseWritten() {
         assert Context.isOnEventLoopThread();
-        elapsedIdleTimeoutChecks = 0;
+        periodicChecksWhileIdle = 0;
         if (!isReceivingRequest) {
             beginRequestPhase();
         }

@@ -86,11 +86,11 @@ final class Connections extends ConnectionLimiter<Connection> {
      */
     @Nullable
     Connection beginCall(Call call) {
-        Connection connection = findAndMarkUsed(call.request().connection());
+        Connection connection = findAndMarkRecentlyUsed(call.request().connection());
         if (connection != null) {
             connection.beginCall(call);
             call.onCompletion(() -> {
-                findAndMarkUsed(connection.http());
+                findAndMarkRecentlyUsed(connection.http());
                 connection.endCall();
             });
         }
