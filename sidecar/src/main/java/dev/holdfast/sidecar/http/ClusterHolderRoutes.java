@@ -26,13 +26,13 @@ final class ClusterHolderRoutes {
      * The maximum number of requests on the health port that wait for Redis. It leaves most of that port's connections
      * to the kubelet. These requests do not count against the port's limit on long polls.
      */
-    private static final int MAX_HEALTH_PORT_WAITING_CALLS = 100;
+    private static final int MAX_WAITING_CALLS_ON_HEALTH_PORT = 100;
 
     private final Locks locks;
     private final Map<String, InspectionCoalescer> inspectionCoalescersByLock = new HashMap<>();
 
     /** The number of requests on the health port that are waiting for Redis. Only that port's event loop uses it. */
-    private int healthPortWaitingCallCount;
+    private int waitingCallCountOnHealthPort;
 
     ClusterHolderRoutes(Locks locks) {
         this.locks = locks;
@@ -56,22 +56,22 @@ final class ClusterHolderRoutes {
      */
     void registerHealthPortRoutes(Routes routes) {
         routes.get(PATH, locks.withLeaderLock((call, lock) -> {
-            if (!respondIfLeader(call, lock.election(), true) && tryReserveHealthPortWaitingCallCapacity(call)) {
+            if (!respondIfLeader(call, lock.election(), true) && tryAdmitWaitingCallOnHealthPort(call)) {
                 inspectAndRespond(call, lock.election(), true);
             }
         }));
     }
 
-    private boolean tryReserveHealthPortWaitingCallCapacity(Call call) {
-        if (healthPortWaitingCallCount >= MAX_HEALTH_PORT_WAITING_CALLS) {
+    private boolean tryAdmitWaitingCallOnHealthPort(Call call) {
+        if (waitingCallCountOnHealthPort >= MAX_WAITING_CALLS_ON_HEALTH_PORT) {
             call.reject(new Problem(
                     429,
                     "Too Many Requests",
-                    "at most " + MAX_HEALTH_PORT_WAITING_CALLS + " calls wait for the Redis nodes; ask less often"));
+                    "at most " + MAX_WAITING_CALLS_ON_HEALTH_PORT + " calls wait for the Redis nodes; ask less often"));
             return false;
         }
-        healthPortWaitingCallCount++;
-        call.onCompletion(() -> healthPortWaitingCallCount--);
+        waitingCallCountOnHealthPort++;
+        call.onCompletion(() -> waitingCallCountOnHealthPort--);
         return true;
     }
 

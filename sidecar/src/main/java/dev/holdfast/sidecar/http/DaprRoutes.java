@@ -45,7 +45,7 @@ final class DaprRoutes {
     private final Map<String, Mutex> mutexesByStoreName;
     private final Set<String> shardedLockNames;
     private final Map<CallerDigest, KeyLease> leasesByKeyAndOwnerDigest = new ConcurrentHashMap<>();
-    private final Set<String> locksWarnedOfSeveralHolders = ConcurrentHashMap.newKeySet();
+    private final Set<String> multiHolderLocksAlreadyWarnedAbout = ConcurrentHashMap.newKeySet();
 
     DaprRoutes(String podName, Locks locks) {
         this.podName = podName;
@@ -105,7 +105,7 @@ final class DaprRoutes {
     }
 
     private void onAcquired(Call call, KeyAndOwner wanted, KeyLease lease) {
-        warnOfSeveralHolders(lease);
+        warnOnceIfLockAllowsSeveralHolders(lease);
         boolean isHeld = lease.grantValidityUntilRenewalDeadline();
         if (isHeld) {
             indexLeaseByOwner(wanted.owner(), lease);
@@ -119,8 +119,8 @@ final class DaprRoutes {
      * Logs a warning, once per lock, if the lock allows several holders per key. Dapr's API guarantees a single owner,
      * and its response cannot say which of the slots was acquired.
      */
-    private void warnOfSeveralHolders(KeyLease lease) {
-        if (lease.slot().isPresent() && locksWarnedOfSeveralHolders.add(lease.lock())) {
+    private void warnOnceIfLockAllowsSeveralHolders(KeyLease lease) {
+        if (lease.slot().isPresent() && multiHolderLocksAlreadyWarnedAbout.add(lease.lock())) {
             log.atWarn()
                     .addKeyValue("lock", lease.lock())
                     .log("Dapr's lock API needs a lock with holders: 1, but this one lets several owners hold each"

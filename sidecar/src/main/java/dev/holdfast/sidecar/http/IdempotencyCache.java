@@ -86,7 +86,7 @@ final class IdempotencyCache {
             if (known instanceof Outcome.Acquired(var lease)) {
                 lease.whenEnded().thenRun(() -> {
                     EndedRequest end = new EndedRequest(acquireOptions, clock.get());
-                    if (markEnded(id, request, end)) {
+                    if (moveToEndedRequests(id, request, end)) {
                         lease.whenReleasedUnacknowledged().thenRun(() -> forget(id, end));
                     }
                 });
@@ -98,7 +98,7 @@ final class IdempotencyCache {
     }
 
     /** Moves a request whose lease has ended to the ended requests. Returns false if it has already been removed. */
-    private synchronized boolean markEnded(CallerDigest id, CachedRequest request, EndedRequest end) {
+    private synchronized boolean moveToEndedRequests(CallerDigest id, CachedRequest request, EndedRequest end) {
         if (!activeRequests.remove(id, request)) {
             return false;
         }

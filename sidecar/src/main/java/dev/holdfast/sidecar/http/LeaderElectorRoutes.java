@@ -61,7 +61,7 @@ final class LeaderElectorRoutes {
     private JsonObject holderJson(LeaderLock lock, boolean grantsValidity) {
         Election election = lock.election();
         JsonObject holder = LockState.render(
-                        election, grantsValidity ? lock.grantValidityWithoutWorkerId() : election.leadership())
+                        election, grantsValidity ? lock.grantValidityToRequestWithoutWorkerId() : election.leadership())
                 .getJsonObject("holder");
         String current = holder == null ? "" : holderName(holder, election);
         if (!current.equals(lastHolderName)) {

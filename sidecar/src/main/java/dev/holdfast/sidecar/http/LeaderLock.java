@@ -20,8 +20,8 @@ record LeaderLock(
      * Returns the leadership state for a request without a worker id. If this pod leads, a hand-over then waits until
      * the returned validity has expired. Call it on the event loop.
      */
-    Leadership grantValidityWithoutWorkerId() {
-        return workers.grantValidityWithoutWorkerId(election);
+    Leadership grantValidityToRequestWithoutWorkerId() {
+        return workers.grantValidityToRequestWithoutWorkerId(election);
     }
 
     /**
@@ -62,6 +62,6 @@ record LeaderLock(
      */
     boolean isHeldForRequestWithoutWorkerId() {
         return election.leadership() instanceof Leadership.Leading leading
-                && (!leading.handingOver() || grantValidityWithoutWorkerId() instanceof Leadership.Leading);
+                && (!leading.handingOver() || grantValidityToRequestWithoutWorkerId() instanceof Leadership.Leading);
     }
 }

@@ -29,7 +29,7 @@ import org.jspecify.annotations.Nullable;
 final class LeaderRoutes {
 
     private static final Duration DEFAULT_WAIT_TIMEOUT = Duration.ofSeconds(30);
-    static final Duration MAX_STAND_DOWN_DURATION = Duration.ofDays(1);
+    static final Duration MAX_STAND_DOWN_AFTER_RESIGNING = Duration.ofDays(1);
 
     private final Locks locks;
 
@@ -42,12 +42,12 @@ final class LeaderRoutes {
                 .get(
                         "/v1/locks/:lock",
                         locks.withShardsOrElse(
-                                ShardRoutes::handlePoll, withMutexOrLeaderLock(LeaderRoutes::handleLeaderPoll)))
+                                ShardRoutes::handlePoll, withLeaderLockOrRespondWithMutexState(LeaderRoutes::handleLeaderPoll)))
                 .getForMonitoring(
                         "/v1/locks/:lock/status",
                         locks.withShardsOrElse(
                                 ShardRoutes::handleReadOnlyStatus,
-                                withMutexOrLeaderLock(LeaderRoutes::handleReadOnlyStatus)))
+                                withLeaderLockOrRespondWithMutexState(LeaderRoutes::handleReadOnlyStatus)))
                 .getForMonitoring(
                         "/v1/locks/:lock/standby", locks.withLeaderLock(LeaderRoutes::handleHasStandbyRequest))
                 .get("/v1/locks/:lock/held", locks.withLeaderLock(LeaderRoutes::handleIsHeldRequest))
@@ -84,7 +84,7 @@ final class LeaderRoutes {
      * Wraps a Leader lock handler so that the route also serves Mutex locks. For a Mutex lock, the action is skipped,
      * and the response shows the state of the lock as a whole.
      */
-    private Consumer<Call> withMutexOrLeaderLock(BiConsumer<Call, LeaderLock> action) {
+    private Consumer<Call> withLeaderLockOrRespondWithMutexState(BiConsumer<Call, LeaderLock> action) {
         return call -> {
             Mutex mutex = locks.mutexesByName().get(call.pathParameter("lock"));
             if (mutex == null) {
@@ -122,7 +122,7 @@ final class LeaderRoutes {
      * then be given a term that it cannot use.
      */
     private static void handleLeaderPoll(Call call, LeaderLock lock) {
-        Election election = getElectionAndRecordIfFromHoldfastRun(call, lock);
+        Election election = recordHoldfastRunHeadersAndGetElection(call, lock);
         RequestParams query = RequestParams.parseQuery(call, "until", "timeout");
         Optional<String> until = query.optionalString("until");
         Optional<Duration> timeout =
@@ -158,7 +158,7 @@ final class LeaderRoutes {
      * Returns the lock's election. If the request comes from holdfast-run, it first records that holdfast-run
      * supervises the application, and whether the application's last start failed.
      */
-    private static Election getElectionAndRecordIfFromHoldfastRun(Call call, LeaderLock lock) {
+    private static Election recordHoldfastRunHeadersAndGetElection(Call call, LeaderLock lock) {
         if (call.isFromHoldfastRun()) {
             lock.election().supervise();
             lock.workers().coordinator().recordSupervisedProgramStartResult(call.hasChildProcessFailedToStart());
@@ -183,7 +183,7 @@ final class LeaderRoutes {
         Optional<WorkerCoordinator.PollResponse> polled = call.workerHeaders()
                 .map(worker -> lock.poll(worker.id(), worker.fencingTokens(), call.isSingleTermRun()));
         Leadership leadership = polled.map(it -> LockWorkers.leadershipForWorker(lock.election(), it.validityByTerm()))
-                .orElseGet(lock::grantValidityWithoutWorkerId);
+                .orElseGet(lock::grantValidityToRequestWithoutWorkerId);
         JsonObject json = LockState.render(lock.election(), leadership);
         polled.ifPresent(it -> LockState.addTimingFields(json, lock.election(), it.pollAfter()));
         if (call.isFromHoldfastRun()) {
@@ -193,7 +193,7 @@ final class LeaderRoutes {
     }
 
     private static void handleResign(Call call, LeaderLock lock) {
-        Election election = getElectionAndRecordIfFromHoldfastRun(call, lock);
+        Election election = recordHoldfastRunHeadersAndGetElection(call, lock);
         RequestParams.parseQuery(call);
         RequestParams body = RequestParams.parseBody(
                 call,
@@ -202,7 +202,7 @@ final class LeaderRoutes {
                 "standDown");
         Optional<Long> token = body.optionalLong("fencingToken");
         Optional<Duration> standDown =
-                body.optionalDuration("standDown", RequestParams.MIN_DURATION, MAX_STAND_DOWN_DURATION);
+                body.optionalDuration("standDown", RequestParams.MIN_DURATION, MAX_STAND_DOWN_AFTER_RESIGNING);
         Problem conflict = new Problem(
                 409,
                 "Conflict",
@@ -210,7 +210,7 @@ final class LeaderRoutes {
                         + token.map(fencingToken -> " with fencing token " + fencingToken)
                                 .orElse(""));
         LockWorkers workers = lock.workers();
-        Supplier<Optional<Duration>> podStandDown = () -> workers.standDownDuration(call, standDown);
+        Supplier<Optional<Duration>> podStandDown = () -> workers.standDownAfterResignation(call, standDown);
         CompletableFuture<Boolean> leaving = token.map(fencingToken ->
                         lock.resign(call.workerId(), fencingToken, call.wasChildProcessKilled(), podStandDown))
                 .orElseGet(() -> workers.mayCallerStartHandOver(call, election)
@@ -258,7 +258,7 @@ final class LeaderRoutes {
         public State state(boolean willBeSent) {
             Election election = lock.election();
             JsonObject json = LockState.render(
-                    election, willBeSent ? lock.grantValidityWithoutWorkerId() : election.leadership());
+                    election, willBeSent ? lock.grantValidityToRequestWithoutWorkerId() : election.leadership());
             return new State(json, lock.eventDispatcher().isLeaseAtRiskOfExpiry() && json.getBoolean("held"));
         }
 

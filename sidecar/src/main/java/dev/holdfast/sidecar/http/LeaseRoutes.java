@@ -28,7 +28,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class LeaseRoutes {
 
-    private static final Duration MIN_KEEP_AFTER_RELEASE = Duration.ofSeconds(1);
+    private static final Duration MIN_KEEP_LOCKED_AFTER_RELEASE = Duration.ofSeconds(1);
     private static final Set<String> LIST_RESPONSE_FIELDS =
             Set.of("lock", "key", "slot", "fencingToken", "since", "validForMs");
 
@@ -46,7 +46,7 @@ final class LeaseRoutes {
                 }))
                 .delete(
                         "/v1/leases/:leaseId",
-                        withLease((call, lease) -> release(call, lease, parseKeepForFromQuery(call))))
+                        withLease((call, lease) -> release(call, lease, parseKeepForParameterFromQuery(call))))
                 .post("/v1/leases/:leaseId/release", withLease(LeaseRoutes::releaseByPost))
                 .post("/v1/leases/:leaseId/renew", withLease(LeaseRoutes::handleRenew));
     }
@@ -92,21 +92,21 @@ final class LeaseRoutes {
      * body, like the other POST routes, or from the query, like DELETE.
      */
     private static void releaseByPost(Call call, Grant lease) {
-        Optional<Duration> inQuery = parseKeepForFromQuery(call);
-        Optional<Duration> inBody = parseKeepFor(RequestParams.parseBody(call, "{\"keepFor\":\"5m\"}", "keepFor"));
+        Optional<Duration> inQuery = parseKeepForParameterFromQuery(call);
+        Optional<Duration> inBody = parseKeepForParameter(RequestParams.parseBody(call, "{\"keepFor\":\"5m\"}", "keepFor"));
         if (inQuery.isPresent() && inBody.isPresent()) {
             throw new BadRequestException("keepFor is in both the query and the body; give it once");
         }
         release(call, lease, inBody.or(() -> inQuery));
     }
 
-    private static Optional<Duration> parseKeepForFromQuery(Call call) {
-        return parseKeepFor(RequestParams.parseQuery(call, "keepFor"));
+    private static Optional<Duration> parseKeepForParameterFromQuery(Call call) {
+        return parseKeepForParameter(RequestParams.parseQuery(call, "keepFor"));
     }
 
-    private static Optional<Duration> parseKeepFor(RequestParams requestParams) {
+    private static Optional<Duration> parseKeepForParameter(RequestParams requestParams) {
         return requestParams.optionalDuration(
-                "keepFor", MIN_KEEP_AFTER_RELEASE, KeyLease.MAX_KEEP_LOCKED_AFTER_RELEASE);
+                "keepFor", MIN_KEEP_LOCKED_AFTER_RELEASE, KeyLease.MAX_KEEP_LOCKED_AFTER_RELEASE);
     }
 
     /**
@@ -140,7 +140,7 @@ final class LeaseRoutes {
                 renewal -> respondWithLease(
                         call,
                         lease,
-                        addMaxHold(toJson(lease), lease).put("renewed", renewal instanceof Renewal.Renewed)));
+                        addMaxHoldField(toJson(lease), lease).put("renewed", renewal instanceof Renewal.Renewed)));
     }
 
     private static void respondWithLease(Call call, Grant lease, JsonObject state) {
@@ -181,7 +181,7 @@ final class LeaseRoutes {
      * Adds {@code maxHoldMs}, the longest time for which the key may be held, to the response for a single key. A
      * client that reacquires the key can then enforce the same limit.
      */
-    static JsonObject addMaxHold(JsonObject json, Grant lease) {
+    static JsonObject addMaxHoldField(JsonObject json, Grant lease) {
         if (lease instanceof KeyLease key) {
             key.maxHold().ifPresent(limit -> json.put("maxHoldMs", limit.toMillis()));
         }
@@ -228,7 +228,7 @@ final class LeaseRoutes {
      * connection, and the sidecar releases the key immediately. Call it on the call's event loop, with a key that was
      * just acquired.
      */
-    static void holdWhileStreaming(Call call, KeyLease lease) {
+    static void holdKeyWhileStreamIsOpen(Call call, KeyLease lease) {
         EventStream stream = new EventStream(call, new LeaseEventSource(lease));
         Runnable update = () -> {
             stream.sendIfChanged();

@@ -32,7 +32,7 @@ final class LockState {
      * passed.
      */
     static JsonObject renderAndGrantValidity(LeaderLock lock) {
-        return render(lock.election(), lock.grantValidityWithoutWorkerId());
+        return render(lock.election(), lock.grantValidityToRequestWithoutWorkerId());
     }
 
     /**

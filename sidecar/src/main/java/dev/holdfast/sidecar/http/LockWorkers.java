@@ -43,14 +43,14 @@ final class LockWorkers implements WorkerHost {
      * How long this pod stops campaigning, at most, when one worker resigns while another of its workers wants the
      * lock. The delay lets other pods go first, because this pod's remaining workers may be about to exit too.
      */
-    private static final Duration MAX_STAND_DOWN_IF_SIBLING_WORKER_WAITS = Duration.ofMillis(500);
+    private static final Duration MAX_STAND_DOWN_IF_OTHER_WORKER_IN_POD_WANTS_LOCK = Duration.ofMillis(500);
 
     /**
      * How many times a CPU-starved pod checks for a standby that is not starved, before it also hands over to a starved
      * one. It checks once per second. Starvation makes workers look unresponsive, so two starved pods would otherwise
      * pass their locks back and forth, which takes all their CPU.
      */
-    private static final int MAX_CHECKS_BEFORE_USING_CPU_STARVED_STANDBY = 30;
+    private static final int MAX_CHECKS_BEFORE_HANDING_OVER_TO_CPU_STARVED_POD = 30;
 
     private final Context context;
     private final BooleanSupplier isCpuStarved;
@@ -68,11 +68,11 @@ final class LockWorkers implements WorkerHost {
      * The callbacks that ask a worker to poll. There is one for each worker that shares the {@link ProcessStream} of
      * its process.
      */
-    private final Set<Runnable> promptWorkerToPollCallbacks = new HashSet<>();
+    private final Set<Runnable> callbacksThatAskWorkersToPoll = new HashSet<>();
 
     private long pollEventSequenceNumber;
-    private int standbyChecksWhileCpuStarved;
-    private boolean isStandbyCheckInFlight;
+    private int checksForStandbyPodWhileCpuStarved;
+    private boolean isCheckForStandbyPodInFlight;
     private long coordinatorUpdateTimerId = -1;
     private long nextCoordinatorUpdateAtNanos = Long.MAX_VALUE;
 
@@ -164,7 +164,7 @@ final class LockWorkers implements WorkerHost {
      * worker, the validity may be capped. Otherwise repeated requests, such as health checks, could keep the lock in
      * this pod while that worker is frozen.
      */
-    Leadership grantValidityWithoutWorkerId(Election election) {
+    Leadership grantValidityToRequestWithoutWorkerId(Election election) {
         return election.term()
                 .flatMap(workerCoordinator::anonymousValidityLimit)
                 .map(election::promise)
@@ -198,7 +198,7 @@ final class LockWorkers implements WorkerHost {
     Function<Election, Leadership> leadershipAfterResignation(Call call) {
         var own = call.workerHeaders().map(worker -> workerCoordinator.remainingValidityOf(worker.id()));
         return election ->
-                own.isPresent() ? leadershipForWorker(election, own.get()) : grantValidityWithoutWorkerId(election);
+                own.isPresent() ? leadershipForWorker(election, own.get()) : grantValidityToRequestWithoutWorkerId(election);
     }
 
     /** Whether the caller may start a hand-over. A worker may do so only if the current term is assigned to it. */
@@ -231,14 +231,14 @@ final class LockWorkers implements WorkerHost {
      * Returns how long this pod does not campaign after the caller resigns. If other workers of this pod want the lock,
      * the requested time is capped, because they would have to wait too.
      */
-    Optional<Duration> standDownDuration(Call call, Optional<Duration> requested) {
+    Optional<Duration> standDownAfterResignation(Call call, Optional<Duration> requested) {
         boolean othersWait = call.workerHeaders()
                 .filter(worker -> workerCoordinator.isTermWantedByOtherWorker(worker.id()))
                 .isPresent();
         return othersWait
                 ? Optional.of(min(
-                        requested.orElse(MAX_STAND_DOWN_IF_SIBLING_WORKER_WAITS),
-                        MAX_STAND_DOWN_IF_SIBLING_WORKER_WAITS))
+                        requested.orElse(MAX_STAND_DOWN_IF_OTHER_WORKER_IN_POD_WANTS_LOCK),
+                        MAX_STAND_DOWN_IF_OTHER_WORKER_IN_POD_WANTS_LOCK))
                 : requested;
     }
 
@@ -276,10 +276,10 @@ final class LockWorkers implements WorkerHost {
      * @return the callback to run when the worker stops using that stream
      */
     Consumer<WorkerCoordinator.DisconnectCause> connectViaProcessStream(String worker, Runnable promptToPoll) {
-        promptWorkerToPollCallbacks.add(promptToPoll);
+        callbacksThatAskWorkersToPoll.add(promptToPoll);
         workerCoordinator.onConnected(worker);
         return disconnectCause -> {
-            promptWorkerToPollCallbacks.remove(promptToPoll);
+            callbacksThatAskWorkersToPoll.remove(promptToPoll);
             workerCoordinator.onDisconnected(worker, disconnectCause);
         };
     }
@@ -338,7 +338,7 @@ final class LockWorkers implements WorkerHost {
     @Override
     public void notifyWorkersToPoll() {
         pollEventSequenceNumber++;
-        promptWorkerToPollCallbacks.forEach(Runnable::run);
+        callbacksThatAskWorkersToPoll.forEach(Runnable::run);
         if (!workerIdsByStream.isEmpty()) {
             runLater(() -> List.copyOf(workerIdsByStream.keySet()).forEach(EventStream::sendIfChanged));
         }
@@ -346,16 +346,16 @@ final class LockWorkers implements WorkerHost {
 
     @Override
     public void checkForStandbyPod(Consumer<Boolean> result) {
-        if (isStandbyCheckInFlight) {
+        if (isCheckForStandbyPodInFlight) {
             return; // With overloaded Redis nodes, the previous check may still be in flight.
         }
-        isStandbyCheckInFlight = true;
+        isCheckForStandbyPodInFlight = true;
         boolean needsUnstarvedStandby = isCpuStarved.getAsBoolean()
-                && standbyChecksWhileCpuStarved++ < MAX_CHECKS_BEFORE_USING_CPU_STARVED_STANDBY;
+                && checksForStandbyPodWhileCpuStarved++ < MAX_CHECKS_BEFORE_HANDING_OVER_TO_CPU_STARVED_POD;
         firstElection
                 .isBetterWaiting(needsUnstarvedStandby ? Standing.DEGRADED : Standing.FAILING)
                 .thenAccept(isWaiting -> runLater(() -> {
-                    isStandbyCheckInFlight = false;
+                    isCheckForStandbyPodInFlight = false;
                     result.accept(isWaiting);
                 }));
     }
@@ -388,7 +388,7 @@ final class LockWorkers implements WorkerHost {
     @Override
     public void onReport(WorkerReport report) {
         if (!report.areAllWorkersGone()) {
-            standbyChecksWhileCpuStarved = 0;
+            checksForStandbyPodWhileCpuStarved = 0;
         } else if (shards.isPresent() && !hasPodResignedFromShardsLock()) {
             // No worker is left to process shards, so leave the pods that share them now. Otherwise this pod would keep
             // getting shards for 10 s after the application's last poll.

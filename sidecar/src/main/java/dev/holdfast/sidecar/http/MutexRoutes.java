@@ -59,7 +59,7 @@ final class MutexRoutes {
                         "/v1/locks/:lock/acquire",
                         Call.MAX_BATCH_BODY_BYTES,
                         locks.withMutex(this::handleAcquireSeveralKeys))
-                .get("/v1/locks/:lock/keys/:key/hold", locks.withMutex(MutexRoutes::handleHoldWhileStreaming));
+                .get("/v1/locks/:lock/keys/:key/hold", locks.withMutex(MutexRoutes::acquireAndHoldKeyWhileStreamIsOpen));
     }
 
     private static Key keyFromPath(Call call) {
@@ -293,7 +293,7 @@ final class MutexRoutes {
         JsonObject json = LeaseRoutes.addFencingTokens(new JsonObject().put("leaseId", lease.id()), lease)
                 .put("validForMs", validFor.toMillis())
                 .put("waitedMs", waitedNanos / 1_000_000);
-        LeaseRoutes.addMaxHold(json, lease);
+        LeaseRoutes.addMaxHoldField(json, lease);
         if (lease instanceof KeyLease key) {
             key.slot().ifPresent(slot -> json.put("slot", slot));
             if (call.isFromHoldfastRun()) {
@@ -304,7 +304,7 @@ final class MutexRoutes {
     }
 
     /** Handles a request that acquires a key and holds it for as long as its event stream stays open. */
-    private static void handleHoldWhileStreaming(Call call, Mutex mutex) {
+    private static void acquireAndHoldKeyWhileStreamIsOpen(Call call, Mutex mutex) {
         RequestParams query = RequestParams.parseQuery(call, "wait");
         Key key = keyFromPath(call);
         Duration wait = query.optionalDuration("wait", Duration.ZERO, RequestParams.MAX_WAIT)
@@ -317,7 +317,7 @@ final class MutexRoutes {
                     key,
                     acquireOptions,
                     Caller.STREAM,
-                    lease -> LeaseRoutes.holdWhileStreaming(call, lease),
+                    lease -> LeaseRoutes.holdKeyWhileStreamIsOpen(call, lease),
                     refused -> call.reject(toProblem(refused, mutex)));
         }
     }

@@ -12,7 +12,7 @@ import org.jspecify.annotations.Nullable;
  * estimate how much notice they need. Use it on the event loop only.
  */
 final class PollIntervalTracker {
-    private static final long MIN_HAND_OVER_NOTICE_NANOS = Duration.ofSeconds(1).toNanos();
+    private static final long MIN_NOTICE_BEFORE_SHARD_HAND_OVER_NANOS = Duration.ofSeconds(1).toNanos();
 
     /** A ring buffer of the intervals between the most recent polls, in nanoseconds. */
     private final long[] recentIntervalsNanos = new long[16];
@@ -45,7 +45,7 @@ final class PollIntervalTracker {
      */
     boolean hasTimeForAnotherWorkRound(Duration validity) {
         long notice = Math.max(
-                MIN_HAND_OVER_NOTICE_NANOS,
+                MIN_NOTICE_BEFORE_SHARD_HAND_OVER_NANOS,
                 2 * Arrays.stream(recentIntervalsNanos).max().orElseThrow());
         return !canAppReleaseShardsBeforeExpiry && recordedIntervalCount > 0 && validity.toNanos() > notice;
     }

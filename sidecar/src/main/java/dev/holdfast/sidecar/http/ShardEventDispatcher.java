@@ -13,7 +13,7 @@ final class ShardEventDispatcher {
 
     private final Set<Subscriber> subscribers = ConcurrentHashMap.newKeySet();
     private final Set<Integer> shardsAtRisk = ConcurrentHashMap.newKeySet();
-    private final Map<Integer, Long> unplannedHandOverTokensByShard = new ConcurrentHashMap<>();
+    private final Map<Integer, Long> fencingTokenOfUnplannedHandOverByShard = new ConcurrentHashMap<>();
     private volatile boolean isStopping;
 
     /** Subscribes to the shards. Create it before they start, so that it misses no events. */
@@ -31,7 +31,7 @@ final class ShardEventDispatcher {
             when leaving.reason() == ElectionEvent.Reason.STOPPED -> isStopping = true;
             case ElectionEvent.HandingOver leaving
             when leaving.reason() != ElectionEvent.Reason.HANDED_OVER ->
-                unplannedHandOverTokensByShard.put(shard, leaving.fencingToken());
+                fencingTokenOfUnplannedHandOverByShard.put(shard, leaving.fencingToken());
             case ElectionEvent.AtRisk _ -> shardsAtRisk.add(shard);
             case ElectionEvent.Recovered _, ElectionEvent.Acquired _, ElectionEvent.Lost _ ->
                 shardsAtRisk.remove(shard);
@@ -55,7 +55,7 @@ final class ShardEventDispatcher {
      * the application or the pod is stopping.
      */
     boolean isPlannedHandOver(int shard, long token) {
-        return !isStopping && unplannedHandOverTokensByShard.getOrDefault(shard, 0L) != token;
+        return !isStopping && fencingTokenOfUnplannedHandOverByShard.getOrDefault(shard, 0L) != token;
     }
 
     /**

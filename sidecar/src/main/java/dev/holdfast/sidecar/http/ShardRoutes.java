@@ -87,7 +87,7 @@ final class ShardRoutes {
         Optional<Long> shard = body.optionalLong("shard");
         Optional<Long> token = body.optionalLong("fencingToken");
         Optional<Duration> standDown =
-                body.optionalDuration("standDown", RequestParams.MIN_DURATION, LeaderRoutes.MAX_STAND_DOWN_DURATION);
+                body.optionalDuration("standDown", RequestParams.MIN_DURATION, LeaderRoutes.MAX_STAND_DOWN_AFTER_RESIGNING);
         lock.pollIntervalTracker().markAppCanReleaseShardsBeforeExpiry();
         if (shard.isPresent() && token.isPresent()) {
             releaseShard(call, lock, shard.get(), token.get(), standDown);
@@ -112,7 +112,7 @@ final class ShardRoutes {
         }
         CompletableFuture<Boolean> released =
                 lock.workers().endAssignmentOfResigningWorker(call.workerId(), election, token)
-                        ? election.resign(token, lock.workers().standDownDuration(call, standDown))
+                        ? election.resign(token, lock.workers().standDownAfterResignation(call, standDown))
                         : CompletableFuture.completedFuture(false);
         call.whenReady(released, wasHeld -> {
             if (wasHeld) {

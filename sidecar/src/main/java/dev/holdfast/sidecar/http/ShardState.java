@@ -45,7 +45,7 @@ final class ShardState {
      * For each shard, the fencing token of the last term whose work the application has finished. That term is being
      * released, so responses omit it.
      */
-    private final long[] lastFinishedFencingTokenByShard = new long[Shards.MOST];
+    private final long[] fencingTokenOfLastFinishedTermByShard = new long[Shards.MOST];
 
     private volatile CompletableFuture<Boolean> rosterJoinFuture = new CompletableFuture<>();
 
@@ -54,7 +54,7 @@ final class ShardState {
         this.shards = shards;
         this.eventDispatcher = new ShardEventDispatcher(shards);
         this.workers = workers;
-        shards.observe(this::completeRosterJoinIfJoined);
+        shards.observe(this::completeFutureIfPodJoinedShardRoster);
     }
 
     LockWorkers workers() {
@@ -81,11 +81,11 @@ final class ShardState {
     CompletableFuture<Boolean> whenPodJoinedShardRoster() {
         rosterJoinFuture = new CompletableFuture<Boolean>()
                 .completeOnTimeout(false, ROSTER_JOIN_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
-        completeRosterJoinIfJoined();
+        completeFutureIfPodJoinedShardRoster();
         return rosterJoinFuture;
     }
 
-    private void completeRosterJoinIfJoined() {
+    private void completeFutureIfPodJoinedShardRoster() {
         Participation participation = shards.participation();
         if (participation instanceof Participation.Enlisted || participation instanceof Participation.OtherCount) {
             rosterJoinFuture.complete(true);
@@ -97,7 +97,7 @@ final class ShardState {
      * {@code validForMs} has passed.
      */
     JsonObject renderAndGrantValidity() {
-        return render(workers::grantValidityWithoutWorkerId, true, (_, _) -> false);
+        return render(workers::grantValidityToRequestWithoutWorkerId, true, (_, _) -> false);
     }
 
     /**
@@ -110,7 +110,7 @@ final class ShardState {
         BiPredicate<Election, Long> tryFinish = (election, token) ->
                 isFinished && workers.endAssignmentOfResigningWorker(call.workerId(), election, token);
         if (call.workerHeaders().isEmpty()) {
-            return render(workers::grantValidityWithoutWorkerId, true, tryFinish);
+            return render(workers::grantValidityToRequestWithoutWorkerId, true, tryFinish);
         }
         WorkerHeaders worker = call.workerHeaders().get();
         WorkerCoordinator.PollResponse polled = workers.coordinator()
@@ -153,11 +153,11 @@ final class ShardState {
             Leadership leadership = leadershipOf.apply(election);
             isStopping |= leadership instanceof Leadership.Stopping;
             if (!(leadership instanceof Leadership.Leading leading)
-                    || leading.fencingToken() == lastFinishedFencingTokenByShard[shard]) {
+                    || leading.fencingToken() == fencingTokenOfLastFinishedTermByShard[shard]) {
                 continue;
             }
             if (leading.handingOver() && tryFinish.test(election, leading.fencingToken())) {
-                lastFinishedFencingTokenByShard[shard] = leading.fencingToken();
+                fencingTokenOfLastFinishedTermByShard[shard] = leading.fencingToken();
                 election.resign(leading.fencingToken(), Optional.of(Duration.ZERO));
                 continue;
             }

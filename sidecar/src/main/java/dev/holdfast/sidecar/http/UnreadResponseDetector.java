@@ -26,13 +26,13 @@ import java.util.concurrent.TimeUnit;
  */
 final class UnreadResponseDetector extends ChannelDuplexHandler {
 
-    private static final long INITIAL_RESET_CHECK_DELAY_MILLIS = 10;
+    private static final long INITIAL_TCP_RESET_CHECK_DELAY_MILLIS = 10;
 
     /**
      * The longest delay between two checks for a reset. The delay doubles each time, so the checks last about five
      * seconds in total.
      */
-    private static final long MAX_RESET_CHECK_DELAY_MILLIS = 2560;
+    private static final long MAX_TCP_RESET_CHECK_DELAY_MILLIS = 2560;
 
     /**
      * How long the sidecar waits for the client to disconnect first, if the request had {@code Connection: close}.
@@ -93,7 +93,7 @@ final class UnreadResponseDetector extends ChannelDuplexHandler {
         DuplexChannel channel = (DuplexChannel) context.channel();
         if (!channel.isInputShutdown()) {
             channel.shutdownOutput();
-            context.executor().schedule(() -> context.close(), 2 * MAX_RESET_CHECK_DELAY_MILLIS, TimeUnit.MILLISECONDS);
+            context.executor().schedule(() -> context.close(), 2 * MAX_TCP_RESET_CHECK_DELAY_MILLIS, TimeUnit.MILLISECONDS);
         }
     }
 
@@ -107,7 +107,7 @@ final class UnreadResponseDetector extends ChannelDuplexHandler {
             if (((DuplexChannel) context.channel()).isOutputShutdown()) {
                 context.close();
             } else {
-                pollForReset(context, INITIAL_RESET_CHECK_DELAY_MILLIS);
+                pollForReset(context, INITIAL_TCP_RESET_CHECK_DELAY_MILLIS);
             }
         }
         context.fireUserEventTriggered(event);
@@ -120,7 +120,7 @@ final class UnreadResponseDetector extends ChannelDuplexHandler {
         if (isReset(context.channel())) {
             onUnreadResponse.run();
             context.close();
-        } else if (delayMillis > MAX_RESET_CHECK_DELAY_MILLIS) {
+        } else if (delayMillis > MAX_TCP_RESET_CHECK_DELAY_MILLIS) {
             context.close();
         } else {
             context.executor()
