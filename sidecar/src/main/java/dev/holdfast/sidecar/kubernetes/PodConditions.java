@@ -53,13 +53,13 @@ public final class PodConditions implements OwnPod {
      * as long. After a hand-over, all standbys have a new message at once, and their patches would slow down the new
      * holder's patch.
      */
-    static final Duration MESSAGE_ONLY_PATCH_DEBOUNCE_DELAY = Duration.ofSeconds(1);
+    static final Duration PATCH_DELAY_IF_ONLY_MESSAGE_CHANGED = Duration.ofSeconds(1);
 
     /**
      * How long the patch for a change of this pod's shards is delayed, to batch it with further changes. Shards move in
      * bursts, and the delay is harmless because no Service's endpoints depend on them.
      */
-    static final Duration SHARD_CHANGE_PATCH_DEBOUNCE_DELAY = Duration.ofMillis(500);
+    static final Duration PATCH_DELAY_TO_BATCH_SHARD_CHANGES = Duration.ofMillis(500);
 
     /**
      * The interval at which all pod conditions are sent again while this pod holds a lock or key, or no application
@@ -82,7 +82,7 @@ public final class PodConditions implements OwnPod {
     static final Duration APPLICATION_RESTART_CHECK_DELAY = Duration.ofSeconds(12);
 
     /** The minimum interval between two patches of a CPU-starved sidecar, whose locks may flap constantly. */
-    static final Duration MIN_PATCH_INTERVAL_WHILE_STARVED = Duration.ofSeconds(2);
+    static final Duration MIN_PATCH_INTERVAL_WHILE_CPU_STARVED = Duration.ofSeconds(2);
 
     private static final Duration INITIAL_BACKOFF = Duration.ofMillis(250);
     private static final Duration MAX_BACKOFF = Duration.ofSeconds(15);
@@ -103,7 +103,7 @@ public final class PodConditions implements OwnPod {
     private final Map<String, Supplier<PodCondition>> conditionSuppliersByLock = new TreeMap<>();
     private final Map<String, PodCondition> desiredConditionsByLock = new TreeMap<>();
     private final Map<String, Instant> lastTransitionTimesByLock = new HashMap<>();
-    private final Map<String, Integer> confirmedPendingShardCountsByLock = new HashMap<>();
+    private final Map<String, Integer> nextShardCountConfirmedByPodPerLock = new HashMap<>();
 
     /** The conditions that the API server is known to have stored, by lock name. */
     private final Map<String, PodCondition> appliedConditionsByLock = new HashMap<>();
@@ -126,12 +126,12 @@ public final class PodConditions implements OwnPod {
     /** Whether a patch must be sent even if no condition has changed, for example to read the pod or to retry. */
     private boolean mustPatchEvenIfUnchanged;
 
-    private boolean mustResendAllAtNextResync;
+    private boolean mustResendAllConditionsAtNextResync;
 
     /**
      * The value for {@code holdfast.dev/may-start} that the API server has not applied yet; null if none is pending.
      */
-    private @Nullable String unappliedStartAllowedAnnotationValue;
+    private @Nullable String pendingValueOfMayStartAnnotation;
 
     // The following times are in nanoseconds since this object was created.
 
@@ -179,7 +179,7 @@ public final class PodConditions implements OwnPod {
         maintainCondition(
                 shards.lock(),
                 () -> PodCondition.of(
-                        shards, flagsOf(shards), confirmedPendingShardCountsByLock.getOrDefault(shards.lock(), 0)));
+                        shards, flagsOf(shards), nextShardCountConfirmedByPodPerLock.getOrDefault(shards.lock(), 0)));
         shards.observe(() -> onLockChanged(shards.lock()));
         shards.forEachElection((election, _) -> election.observe(event -> {
             if (!(event instanceof ElectionEvent.HolderChanged)) {
@@ -218,7 +218,7 @@ public final class PodConditions implements OwnPod {
      * Reports to the operator that this pod is ready for a new shard count. A count of 0 withdraws the confirmation.
      */
     public synchronized void confirmShardCountChange(String lock, int pendingShardCount) {
-        confirmedPendingShardCountsByLock.put(lock, pendingShardCount);
+        nextShardCountConfirmedByPodPerLock.put(lock, pendingShardCount);
         sendOrSchedulePatch();
     }
 
@@ -274,8 +274,8 @@ public final class PodConditions implements OwnPod {
     @Override
     public synchronized void setStartAllowed(boolean isAllowed) {
         String value = isAllowed ? "true" : "";
-        if (!value.equals(unappliedStartAllowedAnnotationValue)) {
-            unappliedStartAllowedAnnotationValue = value;
+        if (!value.equals(pendingValueOfMayStartAnnotation)) {
+            pendingValueOfMayStartAnnotation = value;
             mustPatchEvenIfUnchanged = true;
             sendOrSchedulePatch();
         }
@@ -355,7 +355,7 @@ public final class PodConditions implements OwnPod {
         }
         long due = Math.min(nextPatchAtNanos(now), nextResyncAtNanos);
         if (isCpuStarved && !mustPatchEvenIfUnchanged) {
-            due = Math.max(due, lastPatchAttemptEndedAtNanos + MIN_PATCH_INTERVAL_WHILE_STARVED.toNanos());
+            due = Math.max(due, lastPatchAttemptEndedAtNanos + MIN_PATCH_INTERVAL_WHILE_CPU_STARVED.toNanos());
         }
         if (due <= now) {
             send();
@@ -385,8 +385,8 @@ public final class PodConditions implements OwnPod {
         nextResyncAtNanos = now + RESYNC_INTERVAL.toNanos();
         boolean isAnythingHeld =
                 desiredConditionsByLock.values().stream().anyMatch(PodCondition::held) || holdsMutexKeys.getAsBoolean();
-        if (mustResendAllAtNextResync || isAnythingHeld || applicationDownSinceNanos != NEVER) {
-            mustResendAllAtNextResync = false;
+        if (mustResendAllConditionsAtNextResync || isAnythingHeld || applicationDownSinceNanos != NEVER) {
+            mustResendAllConditionsAtNextResync = false;
             mustPatchEvenIfUnchanged = true;
             appliedConditionsByLock.clear();
         }
@@ -400,9 +400,9 @@ public final class PodConditions implements OwnPod {
         if (changes.isEmpty()) {
             debouncedPatchAtNanos = NEVER;
         } else if (changes.stream().anyMatch(condition -> condition.shards() != null)) {
-            debouncedPatchAtNanos = Math.min(debouncedPatchAtNanos, now + SHARD_CHANGE_PATCH_DEBOUNCE_DELAY.toNanos());
+            debouncedPatchAtNanos = Math.min(debouncedPatchAtNanos, now + PATCH_DELAY_TO_BATCH_SHARD_CHANGES.toNanos());
         } else if (debouncedPatchAtNanos == NEVER) {
-            debouncedPatchAtNanos = now + jitteredNanos(MESSAGE_ONLY_PATCH_DEBOUNCE_DELAY.multipliedBy(2));
+            debouncedPatchAtNanos = now + jitteredNanos(PATCH_DELAY_IF_ONLY_MESSAGE_CHANGED.multipliedBy(2));
         }
         return Math.max(debouncedPatchAtNanos, retryAtNanos);
     }
@@ -435,8 +435,8 @@ public final class PodConditions implements OwnPod {
             json.add(condition.toJson(lastTransitionTimesByLock.getOrDefault(condition.lock(), Instant.EPOCH)));
             annotations.put(condition.annotationName(), condition.annotationValue());
         }
-        if (unappliedStartAllowedAnnotationValue != null) {
-            annotations.put(PodContract.MAY_START_ANNOTATION, unappliedStartAllowedAnnotationValue);
+        if (pendingValueOfMayStartAnnotation != null) {
+            annotations.put(PodContract.MAY_START_ANNOTATION, pendingValueOfMayStartAnnotation);
         }
         mustPatchEvenIfUnchanged = false;
         debouncedPatchAtNanos = NEVER;
@@ -454,9 +454,9 @@ public final class PodConditions implements OwnPod {
         switch (result) {
             case PatchResult.Patched(var applicationState, var pod) -> {
                 if (Objects.equals(
-                        unappliedStartAllowedAnnotationValue,
+                        pendingValueOfMayStartAnnotation,
                         request.annotations.getString(PodContract.MAY_START_ANNOTATION))) {
-                    unappliedStartAllowedAnnotationValue = null;
+                    pendingValueOfMayStartAnnotation = null;
                 }
                 readers.onResponse(pod);
                 request.conditions.forEach(condition -> appliedConditionsByLock.put(condition.lock(), condition));
@@ -516,7 +516,7 @@ public final class PodConditions implements OwnPod {
     }
 
     private void scheduleResend() {
-        mustResendAllAtNextResync = true;
+        mustResendAllConditionsAtNextResync = true;
         nextResyncAtNanos = elapsedNanos() + RESEND_AFTER_TIMEOUT_DELAY.toNanos();
     }
 

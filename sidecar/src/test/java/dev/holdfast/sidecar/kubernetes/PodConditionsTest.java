@@ -115,7 +115,7 @@ class PodConditionsTest {
 
         flags.add(Flag.WITHOUT_WORKER);
         conditions.onLockChanged("payments");
-        time.advance(PodConditions.MESSAGE_ONLY_PATCH_DEBOUNCE_DELAY.multipliedBy(2));
+        time.advance(PodConditions.PATCH_DELAY_IF_ONLY_MESSAGE_CHANGED.multipliedBy(2));
 
         assertThat(pod.last().held()).isTrue();
         assertThat(pod.last().reason()).isEqualTo(plain.reason());
@@ -126,7 +126,7 @@ class PodConditionsTest {
         pod.answer(PATCHED);
         flags.clear();
         conditions.onLockChanged("payments");
-        time.advance(PodConditions.MESSAGE_ONLY_PATCH_DEBOUNCE_DELAY.multipliedBy(2));
+        time.advance(PodConditions.PATCH_DELAY_IF_ONLY_MESSAGE_CHANGED.multipliedBy(2));
 
         assertThat(pod.last()).isEqualTo(plain);
     }
@@ -208,7 +208,7 @@ class PodConditionsTest {
             become(holds(token));
         }
         assertThat(pod.patches).hasSize(1);
-        time.advance(PodConditions.MIN_PATCH_INTERVAL_WHILE_STARVED);
+        time.advance(PodConditions.MIN_PATCH_INTERVAL_WHILE_CPU_STARVED);
 
         assertThat(pod.last()).isEqualTo(holds(10));
     }
@@ -266,7 +266,7 @@ class PodConditionsTest {
         pod.answer(PATCHED);
         time.advance(Duration.ofSeconds(10));
         become(FOLLOWS);
-        time.advance(PodConditions.MESSAGE_ONLY_PATCH_DEBOUNCE_DELAY.multipliedBy(2));
+        time.advance(PodConditions.PATCH_DELAY_IF_ONLY_MESSAGE_CHANGED.multipliedBy(2));
         String other = pod.onlyPatch().transitionTime();
         pod.answer(PATCHED);
         time.advance(Duration.ofSeconds(8));
@@ -292,7 +292,7 @@ class PodConditionsTest {
         start();
         pod.answer(PATCHED);
         become(FOLLOWS);
-        time.advance(PodConditions.MESSAGE_ONLY_PATCH_DEBOUNCE_DELAY.minusMillis(1));
+        time.advance(PodConditions.PATCH_DELAY_IF_ONLY_MESSAGE_CHANGED.minusMillis(1));
         assertThat(pod.patches).hasSize(1);
         become(holds(7));
         assertThat(pod.patches).hasSize(2);
@@ -313,7 +313,7 @@ class PodConditionsTest {
         become(FOLLOWS);
         pod.answer(PATCHED);
         assertThat(pod.patches).hasSize(1);
-        time.advance(PodConditions.MESSAGE_ONLY_PATCH_DEBOUNCE_DELAY.multipliedBy(2));
+        time.advance(PodConditions.PATCH_DELAY_IF_ONLY_MESSAGE_CHANGED.multipliedBy(2));
         assertThat(pod.patches).hasSize(2);
         assertThat(pod.last()).isEqualTo(FOLLOWS);
     }
@@ -655,7 +655,7 @@ class PodConditionsTest {
             time.advance(Duration.ofMillis(5));
         }
         assertThat(pod.patches).hasSize(1);
-        time.advance(PodConditions.SHARD_CHANGE_PATCH_DEBOUNCE_DELAY.minusMillis(64 * 5L));
+        time.advance(PodConditions.PATCH_DELAY_TO_BATCH_SHARD_CHANGES.minusMillis(64 * 5L));
         assertThat(pod.last().message()).isEqualTo("holds 64 of 64 shards of payments");
         assertThat(pod.onlyPatch().annotations().getMap()).containsOnlyKeys("shards.holdfast.dev/payments");
         assertThat(pod.onlyPatch().annotations().getString("shards.holdfast.dev/payments"))
