@@ -129,7 +129,7 @@ public final class SidecarMain {
         this.podConditions = createPodConditions(config.cluster());
         this.cpuWatch = new CpuWatch(environment, this::onCpuStarvationChanged);
         metrics.registerCpuStarvationCounter(cpuWatch::starvedSeconds);
-        this.keyLeaseRegistry = new KeyLeaseRegistry(environment, Clock.systemUTC(), metrics::recordKeyEnded);
+        this.keyLeaseRegistry = new KeyLeaseRegistry(environment, Clock.systemUTC(), metrics::recordKeyLeaseEnded);
         this.locks = new ServedLocks(
                 config.locks().stream().map(this::createServedLock).toList(), Map.copyOf(enginesByNodeSetUid));
         podConditions.ifPresent(maintained -> {

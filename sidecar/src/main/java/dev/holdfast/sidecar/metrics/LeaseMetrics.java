@@ -113,7 +113,7 @@ final class LeaseMetrics {
         Stream.of(KeyLease.EndReason.values()).forEach(why -> endedLeases.initLabelValues(lock, why.label()));
     }
 
-    void recordKeyEnded(KeyLease key, KeyLease.EndReason why) {
+    void recordKeyLeaseEnded(KeyLease key, KeyLease.EndReason why) {
         endedLeases.labelValues(key.lock(), why.label()).inc();
     }
 

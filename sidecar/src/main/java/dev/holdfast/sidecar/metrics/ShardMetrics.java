@@ -34,7 +34,7 @@ final class ShardMetrics {
                 "holdfast_lock_participation",
                 "Whether this pod takes part in the shards: 1 for the current state, 0 for the others",
                 callback -> locks.forEach(lock -> {
-                    String current = stateLabel(lock);
+                    String current = participationLabel(lock);
                     STATE_LABELS.forEach(state -> callback.call(state.equals(current) ? 1 : 0, lock.lock(), state));
                 }),
                 "lock",
@@ -76,7 +76,7 @@ final class ShardMetrics {
         });
     }
 
-    private static String stateLabel(Shards lock) {
+    private static String participationLabel(Shards lock) {
         if (lock.isSuspended()) {
             return "Suspended";
         }

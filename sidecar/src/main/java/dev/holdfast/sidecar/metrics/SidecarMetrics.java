@@ -135,8 +135,8 @@ public final class SidecarMetrics {
     }
 
     /** Counts the end of a key's lease, by reason. */
-    public void recordKeyEnded(KeyLease key, EndReason why) {
-        leaseMetrics.recordKeyEnded(key, why);
+    public void recordKeyLeaseEnded(KeyLease key, EndReason why) {
+        leaseMetrics.recordKeyLeaseEnded(key, why);
     }
 
     /** Counts the leases of a lock, or of its keys or shards, that this process resumed at its start. */

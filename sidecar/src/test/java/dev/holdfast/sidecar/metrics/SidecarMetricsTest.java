@@ -103,7 +103,7 @@ class SidecarMetricsTest {
         try (RedisCluster cluster = new RedisCluster(3, LEASE)) {
             metrics.add(lock.name());
             KeyLeaseRegistry keyLeaseRegistry =
-                    new KeyLeaseRegistry(new SystemEnvironment(), Clock.systemUTC(), metrics::recordKeyEnded);
+                    new KeyLeaseRegistry(new SystemEnvironment(), Clock.systemUTC(), metrics::recordKeyLeaseEnded);
             Mutex mutex = new Mutex(
                     cluster.client("pod-a", metrics.createObserver("default", 3)),
                     lock,
