@@ -149,7 +149,7 @@ record Shutdown(
         CompletableFuture<Void> keysEnded = keyLeaseRegistry.stop();
         CompletableFuture<Boolean> hasEnded = podConditions
                 .map(pod ->
-                        pod.stop().thenApply(hasExited -> hasExited && !podTermination.mayImageChangeExplainSigterm()))
+                        pod.stop().thenApply(hasExited -> hasExited && !podTermination.maySidecarImageChangeHaveCausedSigterm()))
                 .orElseGet(() -> CompletableFuture.completedFuture(false));
         if (awaitApiServerResult(hasEnded.copy(), sigtermAt)) {
             releaseAll();

@@ -28,7 +28,7 @@ public final class CpuWatch {
      * How long the sidecar must have had enough CPU before it stops counting as starved. Without this delay, the state
      * would flap near the threshold.
      */
-    static final Duration MIN_UNSTARVED_TIME_TO_CLEAR_STARVATION = Duration.ofSeconds(30);
+    static final Duration MIN_TIME_WITH_ENOUGH_CPU_TO_END_STARVATION = Duration.ofSeconds(30);
 
     /** The sidecar is starved if the timer thread waits for a CPU for at least this fraction of a check interval. */
     private static final double MIN_CPU_WAIT_FRACTION_FOR_STARVATION = 0.4;
@@ -108,7 +108,7 @@ public final class CpuWatch {
                                 + PodContract.CPU_REQUEST_ANNOTATION + ", and its CPU limit if it has one");
                 setStarved(true);
             }
-        } else if (isStarved && now.leastSince(lastStarvedAt) >= MIN_UNSTARVED_TIME_TO_CLEAR_STARVATION.toNanos()) {
+        } else if (isStarved && now.leastSince(lastStarvedAt) >= MIN_TIME_WITH_ENOUGH_CPU_TO_END_STARVATION.toNanos()) {
             log.info("this sidecar has enough CPU again");
             setStarved(false);
         }

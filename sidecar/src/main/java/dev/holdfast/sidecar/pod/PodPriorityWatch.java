@@ -28,16 +28,16 @@ final class PodPriorityWatch implements PodWatch {
      * How often this pod, while it holds a lock, checks that its application still sends requests. If the application
      * is not running, the check also looks for a waiting pod with a higher priority.
      */
-    private static final Duration CHECK_INTERVAL_WHILE_HOLDING = Duration.ofSeconds(1);
+    private static final Duration APP_CHECK_INTERVAL_WHILE_HOLDING_LOCK = Duration.ofSeconds(1);
 
     /**
      * After this many checks without a request from the application, the pod's status is read to detect a crash. With
      * the default lease duration, that is about when the validity from the application's last poll runs out.
      */
-    private static final int CHECKS_WITHOUT_REQUEST_BEFORE_POD_READ = 8;
+    private static final int CHECKS_WITHOUT_APP_REQUEST_BEFORE_READING_POD = 8;
 
     private static final Duration INITIAL_POD_READ_DELAY = Duration.ofSeconds(2);
-    private static final Duration MAX_POD_READ_DELAY_WHILE_HOLDING = Duration.ofSeconds(4);
+    private static final Duration MAX_POD_READ_DELAY_WHILE_HOLDING_LOCK = Duration.ofSeconds(4);
     private static final Duration MAX_POD_READ_DELAY = Duration.ofSeconds(30);
 
     private final Environment environment;
@@ -51,7 +51,7 @@ final class PodPriorityWatch implements PodWatch {
      */
     private volatile boolean isApplicationKnownHealthy;
 
-    private volatile boolean hasRequestSinceLastCheck;
+    private volatile boolean hasAppSentRequestSinceLastCheck;
 
     private Standing priority = Standing.STARTING;
     private ContainersPhase containersPhase = ContainersPhase.WAITING;
@@ -63,13 +63,13 @@ final class PodPriorityWatch implements PodWatch {
      */
     private boolean hasContainerRecentlyFailed;
 
-    private @Nullable Tick firstRequestSinceStartOrFailureAt;
+    private @Nullable Tick timeOfFirstAppRequestSinceStartOrFailure;
     private int heldLockCount;
     private int checkCountSinceLockAcquired;
-    private int checkCountSinceLastRequest = CHECKS_WITHOUT_REQUEST_BEFORE_POD_READ;
+    private int checkCountSinceLastAppRequest = CHECKS_WITHOUT_APP_REQUEST_BEFORE_READING_POD;
     private Duration podReadDelay = INITIAL_POD_READ_DELAY;
     private Environment.Timer podReadTimer = () -> {};
-    private Environment.Timer checkWhileHoldingTimer = () -> {};
+    private Environment.Timer applicationCheckTimer = () -> {};
 
     /**
      * Sets the initial priority, and starts observing the pod.
@@ -91,7 +91,7 @@ final class PodPriorityWatch implements PodWatch {
 
     @Override
     public void onApplicationActivity() {
-        hasRequestSinceLastCheck = true;
+        hasAppSentRequestSinceLastCheck = true;
         if (!isApplicationKnownHealthy) {
             onRequestWhileHealthUnconfirmed();
         }
@@ -99,10 +99,10 @@ final class PodPriorityWatch implements PodWatch {
 
     private synchronized void onRequestWhileHealthUnconfirmed() {
         Tick now = environment.now();
-        if (firstRequestSinceStartOrFailureAt == null) {
-            firstRequestSinceStartOrFailureAt = now;
+        if (timeOfFirstAppRequestSinceStartOrFailure == null) {
+            timeOfFirstAppRequestSinceStartOrFailure = now;
         }
-        hasContainerRecentlyFailed &= now.leastSince(firstRequestSinceStartOrFailureAt)
+        hasContainerRecentlyFailed &= now.leastSince(timeOfFirstAppRequestSinceStartOrFailure)
                 < ContainersPhase.MIN_UPTIME_TO_COUNT_AS_STABLE.toNanos();
         if (containersPhase == ContainersPhase.FAILING) {
             containersPhase = ContainersPhase.JUST_STARTED;
@@ -118,10 +118,10 @@ final class PodPriorityWatch implements PodWatch {
         heldLockCount += isHeld ? 1 : -1;
         if (isHeld && heldLockCount == 1) {
             checkCountSinceLockAcquired = 0;
-            checkWhileHoldingTimer =
-                    environment.after(CHECK_INTERVAL_WHILE_HOLDING.toNanos(), this::checkApplicationWhileHolding);
+            applicationCheckTimer =
+                    environment.after(APP_CHECK_INTERVAL_WHILE_HOLDING_LOCK.toNanos(), this::checkApplicationWhileHoldingLock);
         } else if (heldLockCount == 0) {
-            checkWhileHoldingTimer.cancel();
+            applicationCheckTimer.cancel();
         }
     }
 
@@ -134,7 +134,7 @@ final class PodPriorityWatch implements PodWatch {
         if (containersPhase == ContainersPhase.FAILING) {
             hasContainerRecentlyFailed = true;
             isApplicationKnownHealthy = false;
-            firstRequestSinceStartOrFailureAt = null;
+            timeOfFirstAppRequestSinceStartOrFailure = null;
         } else if (containersPhase == ContainersPhase.STEADY) {
             hasContainerRecentlyFailed = false;
             isApplicationKnownHealthy = true;
@@ -164,7 +164,7 @@ final class PodPriorityWatch implements PodWatch {
         podReadTimer.cancel();
         if (containersPhase != ContainersPhase.STEADY) {
             podReadTimer = environment.after(
-                    minNanos(podReadDelay, heldLockCount > 0 ? MAX_POD_READ_DELAY_WHILE_HOLDING : MAX_POD_READ_DELAY),
+                    minNanos(podReadDelay, heldLockCount > 0 ? MAX_POD_READ_DELAY_WHILE_HOLDING_LOCK : MAX_POD_READ_DELAY),
                     this::readPodAndBackOff);
         }
     }
@@ -178,17 +178,17 @@ final class PodPriorityWatch implements PodWatch {
         return Math.min(one.toNanos(), other.toNanos());
     }
 
-    private synchronized void checkApplicationWhileHolding() {
+    private synchronized void checkApplicationWhileHoldingLock() {
         if (heldLockCount == 0) {
             return;
         }
-        checkWhileHoldingTimer.cancel();
-        checkWhileHoldingTimer =
-                environment.after(CHECK_INTERVAL_WHILE_HOLDING.toNanos(), this::checkApplicationWhileHolding);
+        applicationCheckTimer.cancel();
+        applicationCheckTimer =
+                environment.after(APP_CHECK_INTERVAL_WHILE_HOLDING_LOCK.toNanos(), this::checkApplicationWhileHoldingLock);
         checkCountSinceLockAcquired++;
-        checkCountSinceLastRequest = hasRequestSinceLastCheck ? 0 : checkCountSinceLastRequest + 1;
-        hasRequestSinceLastCheck = false;
-        if (checkCountSinceLastRequest == CHECKS_WITHOUT_REQUEST_BEFORE_POD_READ) {
+        checkCountSinceLastAppRequest = hasAppSentRequestSinceLastCheck ? 0 : checkCountSinceLastAppRequest + 1;
+        hasAppSentRequestSinceLastCheck = false;
+        if (checkCountSinceLastAppRequest == CHECKS_WITHOUT_APP_REQUEST_BEFORE_READING_POD) {
             environment.after(0, pod::read); // The application may have crashed.
         }
         yieldLocksIfPodIsFailingOrSlowToStart();
@@ -201,7 +201,7 @@ final class PodPriorityWatch implements PodWatch {
      */
     private void yieldLocksIfPodIsFailingOrSlowToStart() {
         boolean isGracePeriodOver = containersPhase != ContainersPhase.JUST_STARTED
-                && CHECK_INTERVAL_WHILE_HOLDING
+                && APP_CHECK_INTERVAL_WHILE_HOLDING_LOCK
                                 .multipliedBy(checkCountSinceLockAcquired)
                                 .compareTo(ContainersPhase.MIN_UPTIME_TO_COUNT_AS_STABLE)
                         >= 0;

@@ -45,7 +45,7 @@ public final class PodTerminationWatch {
      * past that period. This is slightly less than the time until the kubelet kills the containers, so that the sidecar
      * can still release its locks.
      */
-    private static final Duration EXTRA_VALIDITY_FOR_PRE_STOP_OVERRUN = Duration.ofMillis(1700);
+    private static final Duration EXTRA_LOCK_VALIDITY_IF_PRE_STOP_MAY_OVERRUN = Duration.ofMillis(1700);
 
     /** A kubelet waits at least this long between SIGTERM and SIGKILL. */
     private static final Duration MIN_GRACE_PERIOD = Duration.ofSeconds(2);
@@ -60,7 +60,7 @@ public final class PodTerminationWatch {
 
     private final Environment environment;
     private final OwnPod pod;
-    private final Consumer<Duration> onKillDeadlineKnown;
+    private final Consumer<Duration> onApplicationKillDeadlineKnown;
 
     private TerminationState terminationState = new TerminationState.NotTerminating();
     private @Nullable String initialSidecarImage;
@@ -87,26 +87,26 @@ public final class PodTerminationWatch {
     private boolean isVerifyingPreStop;
 
     private Duration podReadBackoff = INITIAL_POD_READ_BACKOFF;
-    private Tick lastPreStopVerifiedAt;
+    private Tick lastPreStopCallVerifiedAt;
 
     /**
      * Starts observing the pod.
      *
-     * @param onKillDeadlineKnown receives the time left until the application is killed, and is called again if a later deletion
+     * @param onApplicationKillDeadlineKnown receives the time left until the application is killed, and is called again if a later deletion
      *     shortens it
      */
-    public PodTerminationWatch(Environment environment, OwnPod pod, Consumer<Duration> onKillDeadlineKnown) {
+    public PodTerminationWatch(Environment environment, OwnPod pod, Consumer<Duration> onApplicationKillDeadlineKnown) {
         this.environment = environment;
         this.pod = pod;
-        this.onKillDeadlineKnown = onKillDeadlineKnown;
-        this.lastPreStopVerifiedAt = environment.now();
+        this.onApplicationKillDeadlineKnown = onApplicationKillDeadlineKnown;
+        this.lastPreStopCallVerifiedAt = environment.now();
         pod.observe(this::onPodUpdate);
     }
 
     /** Records a call of the sidecar's {@code preStop} hook, and reads the pod to verify it. */
     public synchronized void onPreStopHook() {
         unverifiedPreStopAt = environment.now();
-        if (unverifiedPreStopAt.leastSince(lastPreStopVerifiedAt)
+        if (unverifiedPreStopAt.leastSince(lastPreStopCallVerifiedAt)
                 > MAX_POD_READ_BACKOFF.multipliedBy(2).toNanos()) {
             podReadBackoff = INITIAL_POD_READ_BACKOFF;
         }
@@ -124,7 +124,7 @@ public final class PodTerminationWatch {
     }
 
     private synchronized void onPreStopVerified(Tick preStopAt) {
-        lastPreStopVerifiedAt = environment.now();
+        lastPreStopCallVerifiedAt = environment.now();
         if (preStopAt.equals(unverifiedPreStopAt)) {
             unverifiedPreStopAt = null;
         }
@@ -146,7 +146,7 @@ public final class PodTerminationWatch {
             case TerminationState.Terminating(var grace, var mayOverrun) ->
                 grace.plus(
                         mayOverrun
-                                ? EXTRA_VALIDITY_FOR_PRE_STOP_OVERRUN
+                                ? EXTRA_LOCK_VALIDITY_IF_PRE_STOP_MAY_OVERRUN
                                 : MAX_KILL_DELAY_AFTER_GRACE_PERIOD_OR_SIGTERM);
             case TerminationState.ForceDeleted _ -> MIN_GRACE_PERIOD.plus(MAX_KILL_DELAY_AFTER_GRACE_PERIOD_OR_SIGTERM);
             case TerminationState.NotTerminating _, TerminationState.EvictionPending _ -> null;
@@ -158,7 +158,7 @@ public final class PodTerminationWatch {
             Duration left = timeUntilKill.get();
             unverifiedPreStopAt = null;
             log.atInfo().addKeyValue("killedIn", left).log("this pod ends");
-            onKillDeadlineKnown.accept(left.isNegative() ? Duration.ZERO : left);
+            onApplicationKillDeadlineKnown.accept(left.isNegative() ? Duration.ZERO : left);
         }
     }
 
@@ -184,7 +184,7 @@ public final class PodTerminationWatch {
      * Whether a change of the sidecar's image may have caused SIGTERM. If so, the signal does not prove that the
      * application has exited, even if the pod has been deleted since.
      */
-    public synchronized boolean mayImageChangeExplainSigterm() {
+    public synchronized boolean maySidecarImageChangeHaveCausedSigterm() {
         return hasSidecarImageChanged && !haveContainersFinished;
     }
 

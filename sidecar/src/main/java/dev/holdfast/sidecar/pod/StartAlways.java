@@ -23,7 +23,7 @@ record StartAlways() implements StartPolicy {
             OwnPod pod,
             List<Election> leaders,
             Consumer<Standing> onPriority,
-            Optional<Path> restartMarkerFile) {
+            Optional<Path> restartRequestMarkerFile) {
         if (leaders.isEmpty()) {
             return new PodWatch() {};
         }

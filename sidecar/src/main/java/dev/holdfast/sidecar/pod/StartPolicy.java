@@ -42,7 +42,7 @@ public sealed interface StartPolicy permits StartAlways, StartWhenHeld {
      *
      * @param leaders the elections of all Leader locks
      * @param onPriority sets the pod's priority for all of those locks
-     * @param restartMarkerFile the path of a marker file that survives a sidecar restart; empty if there is none, or if the pod
+     * @param restartRequestMarkerFile the path of a marker file that survives a sidecar restart; empty if there is none, or if the pod
      *     cannot be read from the API server
      */
     PodWatch startPodWatch(
@@ -50,7 +50,7 @@ public sealed interface StartPolicy permits StartAlways, StartWhenHeld {
             OwnPod pod,
             List<Election> leaders,
             Consumer<Standing> onPriority,
-            Optional<Path> restartMarkerFile);
+            Optional<Path> restartRequestMarkerFile);
 
     /** Sets the order in which the pod acquires its Leader locks, if it needs one. Call it before the elections start. */
     void enforceLockAcquisitionOrder(List<Election> leaders);

@@ -35,8 +35,8 @@ record StartWhenHeld(boolean stopsContainersOnLockLoss, boolean wasApplicationSt
             OwnPod pod,
             List<Election> leaders,
             Consumer<Standing> onPriority,
-            Optional<Path> restartMarkerFile) {
-        return restartMarkerFile
+            Optional<Path> restartRequestMarkerFile) {
+        return restartRequestMarkerFile
                 .<PodWatch>map(file -> new UnstartedHolderWatch(
                         environment,
                         pod,

@@ -66,7 +66,7 @@ final class UnstartedHolderWatch implements PodWatch {
     private final Environment environment;
     private final OwnPod pod;
     private final PodLocks locks;
-    private final Path restartMarkerFile;
+    private final Path restartRequestMarkerFile;
     private final Tick startedAt;
     private final boolean wasApplicationStartBlockedAtSidecarLaunch;
 
@@ -74,7 +74,7 @@ final class UnstartedHolderWatch implements PodWatch {
      * The sidecar's restart count at the time when the previous process requested a restart. Empty if it requested
      * none, or once this process has decided whether to hand over.
      */
-    private OptionalInt restartCountWhenRestartRequested;
+    private OptionalInt sidecarRestartCountWhenRestartWasRequested;
 
     private volatile boolean isFailingStartupProbe;
     private volatile boolean isFailingLivenessProbe;
@@ -91,7 +91,7 @@ final class UnstartedHolderWatch implements PodWatch {
         boolean areAllHeld();
 
         /** Whether another pod is waiting for any of the locks, and has a higher priority than {@code FAILING}. */
-        CompletableFuture<Boolean> isPodBetterThanFailingWaiting();
+        CompletableFuture<Boolean> isNonFailingPodWaitingForAnyLock();
 
         /**
          * Hands over all locks, and lowers this pod's priority from now on. Completes when the hand-overs have begun.
@@ -119,7 +119,7 @@ final class UnstartedHolderWatch implements PodWatch {
         }
 
         @Override
-        public CompletableFuture<Boolean> isPodBetterThanFailingWaiting() {
+        public CompletableFuture<Boolean> isNonFailingPodWaitingForAnyLock() {
             return elections.stream()
                     .map(election -> election.isBetterWaiting(Standing.FAILING))
                     .reduce(CompletableFuture.completedFuture(false), (a, b) -> a.thenCombine(b, Boolean::logicalOr));
@@ -137,29 +137,29 @@ final class UnstartedHolderWatch implements PodWatch {
     /**
      * Reads the previous process's marker file, if any, and starts observing the pod.
      *
-     * @param restartMarkerFile the path of the marker file, which survives a sidecar restart
+     * @param restartRequestMarkerFile the path of the marker file, which survives a sidecar restart
      * @param wasApplicationStartBlockedAtSidecarLaunch whether {@code holdfast.dev/may-start} was empty when the kubelet created this container
      */
     UnstartedHolderWatch(
             Environment environment,
             OwnPod pod,
             PodLocks locks,
-            Path restartMarkerFile,
+            Path restartRequestMarkerFile,
             boolean wasApplicationStartBlockedAtSidecarLaunch) {
         this.wasApplicationStartBlockedAtSidecarLaunch = wasApplicationStartBlockedAtSidecarLaunch;
         this.environment = environment;
         this.pod = pod;
         this.locks = locks;
-        this.restartMarkerFile = restartMarkerFile;
+        this.restartRequestMarkerFile = restartRequestMarkerFile;
         this.startedAt = environment.now();
-        this.restartCountWhenRestartRequested = readRestartMarker(restartMarkerFile);
-        this.isFailingStartupProbe = restartCountWhenRestartRequested.isPresent();
+        this.sidecarRestartCountWhenRestartWasRequested = readRestartCountFromMarkerFile(restartRequestMarkerFile);
+        this.isFailingStartupProbe = sidecarRestartCountWhenRestartWasRequested.isPresent();
         pod.observe(view -> environment.after(0, () -> onPodUpdate(view)));
     }
 
-    private static OptionalInt readRestartMarker(Path restartMarkerFile) {
+    private static OptionalInt readRestartCountFromMarkerFile(Path restartRequestMarkerFile) {
         try {
-            return OptionalInt.of(Integer.parseInt(Files.readString(restartMarkerFile)));
+            return OptionalInt.of(Integer.parseInt(Files.readString(restartRequestMarkerFile)));
         } catch (IOException | NumberFormatException _) {
             return OptionalInt.empty();
         }
@@ -183,9 +183,9 @@ final class UnstartedHolderWatch implements PodWatch {
     private synchronized void onPodUpdate(PodView view) {
         podReadTimer.cancel();
         wasApplicationContainerCreated |= view.hasCreatedContainer();
-        if (restartCountWhenRestartRequested.isPresent()
+        if (sidecarRestartCountWhenRestartWasRequested.isPresent()
                 && (wasApplicationContainerCreated
-                        || view.sidecarRestartCount() > restartCountWhenRestartRequested.getAsInt())) {
+                        || view.sidecarRestartCount() > sidecarRestartCountWhenRestartWasRequested.getAsInt())) {
             handOverOrAllowStartAfterRequestedRestart(view.creationGate());
         } else if (wasApplicationContainerCreated) {
             // The marker file may stay, because a later process will also see that a container was created.
@@ -193,7 +193,7 @@ final class UnstartedHolderWatch implements PodWatch {
                 isFailingLivenessProbe = false;
                 environment.after(MAX_SIGTERM_DELAY_AFTER_RESTART_REQUEST.toNanos(), () -> hasRequestedRestart = false);
             }
-        } else if (restartCountWhenRestartRequested.isEmpty()
+        } else if (sidecarRestartCountWhenRestartWasRequested.isEmpty()
                 && view.creationGate() != ContainerCreationGate.UNSTOPPABLE) {
             requestRestartIfStuck(view);
         }
@@ -202,7 +202,7 @@ final class UnstartedHolderWatch implements PodWatch {
                         || (!isFailingLivenessProbe && !isFailingStartupProbe && locks.areAllHeld()))) {
             pod.setStartAllowed(true);
         }
-        if (!wasApplicationContainerCreated && (restartCountWhenRestartRequested.isPresent() || locks.isAnyHeld())) {
+        if (!wasApplicationContainerCreated && (sidecarRestartCountWhenRestartWasRequested.isPresent() || locks.isAnyHeld())) {
             podReadTimer = environment.after(POD_POLL_INTERVAL.toNanos(), pod::read);
         }
     }
@@ -213,11 +213,11 @@ final class UnstartedHolderWatch implements PodWatch {
      * the old restart count from that file, and mistake a stale pod status for a current one.
      */
     private void handOverOrAllowStartAfterRequestedRestart(ContainerCreationGate containerCreationGate) {
-        restartCountWhenRestartRequested = OptionalInt.empty();
+        sidecarRestartCountWhenRestartWasRequested = OptionalInt.empty();
         boolean isStopped = containerCreationGate == ContainerCreationGate.WAITS_FOR_STARTUP_PROBE
                 || (containerCreationGate == ContainerCreationGate.BLOCKED
                         && wasApplicationStartBlockedAtSidecarLaunch);
-        if (!restartMarkerFile.toFile().delete() || wasApplicationContainerCreated || !isStopped) {
+        if (!restartRequestMarkerFile.toFile().delete() || wasApplicationContainerCreated || !isStopped) {
             isFailingStartupProbe = false;
         } else {
             log.warn("{}; handing over", CANNOT_START_MESSAGE);
@@ -237,7 +237,7 @@ final class UnstartedHolderWatch implements PodWatch {
         if (!isFailingLivenessProbe
                 && restartsAtOnce
                 && now.leastSince(containersFailingSince) >= ContainersPhase.MIN_UPTIME_TO_COUNT_AS_STABLE.toNanos()) {
-            locks.isPodBetterThanFailingWaiting().thenAccept(isWaiting -> {
+            locks.isNonFailingPodWaitingForAnyLock().thenAccept(isWaiting -> {
                 if (isWaiting) {
                     environment.after(0, () -> requestRestart(view));
                 }
@@ -247,7 +247,7 @@ final class UnstartedHolderWatch implements PodWatch {
 
     private synchronized void requestRestart(PodView view) {
         try {
-            Files.writeString(restartMarkerFile, Integer.toString(view.sidecarRestartCount()));
+            Files.writeString(restartRequestMarkerFile, Integer.toString(view.sidecarRestartCount()));
             if (!wasApplicationContainerCreated
                     && view.creationGate() != ContainerCreationGate.WAITS_FOR_STARTUP_PROBE) {
                 pod.setStartAllowed(false);
@@ -258,7 +258,7 @@ final class UnstartedHolderWatch implements PodWatch {
         } catch (IOException e) {
             log.atWarn()
                     .addKeyValue("reason", e.toString())
-                    .log("cannot write {}, so this pod keeps its locks", restartMarkerFile);
+                    .log("cannot write {}, so this pod keeps its locks", restartRequestMarkerFile);
         }
     }
 }

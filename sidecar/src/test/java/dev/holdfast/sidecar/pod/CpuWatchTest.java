@@ -36,7 +36,7 @@ class CpuWatchTest {
             period(0);
             period(80);
         }
-        time.advance(CpuWatch.MIN_UNSTARVED_TIME_TO_CLEAR_STARVATION.minus(CpuWatch.CHECK_INTERVAL));
+        time.advance(CpuWatch.MIN_TIME_WITH_ENOUGH_CPU_TO_END_STARVATION.minus(CpuWatch.CHECK_INTERVAL));
 
         assertThat(watch.isStarved()).isTrue();
         time.advance(CpuWatch.CHECK_INTERVAL);

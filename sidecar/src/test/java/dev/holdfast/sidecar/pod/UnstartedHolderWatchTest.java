@@ -56,7 +56,7 @@ class UnstartedHolderWatchTest {
         }
 
         @Override
-        public CompletableFuture<Boolean> isPodBetterThanFailingWaiting() {
+        public CompletableFuture<Boolean> isNonFailingPodWaitingForAnyLock() {
             return CompletableFuture.completedFuture(isBetterWaiting);
         }
 
