@@ -149,7 +149,7 @@ public final class SidecarMain {
                 pod,
                 locks.leaderElections(),
                 locks::setPriorityFromContainerState,
-                podConditions.flatMap(_ -> savedState.restartMarkerFile()));
+                podConditions.flatMap(_ -> savedState.restartRequestMarkerFile()));
         this.configWatch =
                 new ConfigWatch(config, locks::applyConfigChange, this::onHandOverRequest, locks::onLabelsChanged);
     }

@@ -56,8 +56,8 @@ public final class SavedState {
      * The marker file in which a pod with the start policy {@code WhenHeld} records that it has requested a restart of
      * its sidecar; empty if leases are not saved.
      */
-    public Optional<Path> restartMarkerFile() {
-        return resolveStateFile("unstarted", SharedMemoryFiles::restartMarkerFile);
+    public Optional<Path> restartRequestMarkerFile() {
+        return resolveStateFile("unstarted", SharedMemoryFiles::restartRequestMarkerFile);
     }
 
     /** Loads the worker history of all locks. Call it only once, because the returned object also writes the file. */

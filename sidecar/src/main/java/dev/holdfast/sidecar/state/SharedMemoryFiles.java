@@ -51,9 +51,9 @@ record SharedMemoryFiles(Path directory, String podUid) {
 
     /**
      * The path of the file that records that this pod has requested a restart of its sidecar; see
-     * {@link SavedState#restartMarkerFile}.
+     * {@link SavedState#restartRequestMarkerFile}.
      */
-    Path restartMarkerFile() {
+    Path restartRequestMarkerFile() {
         return directory.resolve(FILE_NAME_PREFIX + podUid + ".unstarted");
     }
 
@@ -79,7 +79,7 @@ record SharedMemoryFiles(Path directory, String podUid) {
     /** Deletes this pod's files. Call it when the pod terminates. */
     void deleteOwnFiles() {
         leaseFile().toFile().delete();
-        restartMarkerFile().toFile().delete();
+        restartRequestMarkerFile().toFile().delete();
         workerHistoryFile().toFile().delete();
     }
 
@@ -95,7 +95,7 @@ record SharedMemoryFiles(Path directory, String podUid) {
     private boolean belongsToAnotherPod(Path file) {
         return file.getFileName().toString().startsWith(FILE_NAME_PREFIX)
                 && !file.equals(leaseFile())
-                && !file.equals(restartMarkerFile())
+                && !file.equals(restartRequestMarkerFile())
                 && !file.equals(workerHistoryFile())
                 && Files.isRegularFile(file, NOFOLLOW_LINKS);
     }
