@@ -213,7 +213,7 @@ final class ShardState {
         if (!workers.coordinator().acceptsShards()) {
             return "this pod leaves the shards to other pods for a while, because its work crashes or fails again and again, or still runs on a shard that has moved";
         }
-        if (workers.coordinator().isBackingOffWithoutWorker()) {
+        if (workers.coordinator().hasLeftShardRosterForLackOfWorker()) {
             return "this pod has had workers, and none took its shards, so it has given them back; it joins again when a"
                     + " worker polls, or in some minutes; to read the state, use GET /v1/locks/" + shards.lock()
                     + "/status";

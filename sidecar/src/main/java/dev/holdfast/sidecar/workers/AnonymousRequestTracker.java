@@ -32,13 +32,13 @@ final class AnonymousRequestTracker {
     private long seriesStartNanos;
     private long lastRequestEndNanos;
     private long requestsOpenSinceNanos;
-    private boolean isDemandSteady;
+    private boolean isAppSteadilyRequestingLock;
 
     /**
      * Records that the lock was requested before a restart. The previous sidecar process granted validity, so the
      * application may be working under the lock.
      */
-    void recordRequestBeforeRestart() {
+    void markLockAsRequestedBeforeSidecarRestart() {
         hasSeenRequest = true;
     }
 
@@ -50,11 +50,11 @@ final class AnonymousRequestTracker {
         if (cappedRequestCountInSeries == 0 || hasSeriesEnded(now)) {
             cappedRequestCountInSeries = 0;
             seriesStartNanos = now;
-            isDemandSteady = false;
+            isAppSteadilyRequestingLock = false;
         }
         hasSeenRequest = true;
         cappedRequestCountInSeries = Math.min(cappedRequestCountInSeries + 1, MIN_REQUESTS_FOR_STEADY_DEMAND);
-        isDemandSteady |= cappedRequestCountInSeries == MIN_REQUESTS_FOR_STEADY_DEMAND
+        isAppSteadilyRequestingLock |= cappedRequestCountInSeries == MIN_REQUESTS_FOR_STEADY_DEMAND
                 && now - seriesStartNanos >= MIN_REQUEST_SPAN_FOR_STEADY_DEMAND_NANOS;
         if (openRequests++ == 0) {
             requestsOpenSinceNanos = now;
@@ -62,13 +62,13 @@ final class AnonymousRequestTracker {
     }
 
     void onRequestEnd(long now) {
-        isDemandSteady = demand(now) == Demand.STEADY;
+        isAppSteadilyRequestingLock = demand(now) == Demand.STEADY;
         openRequests--;
         lastRequestEndNanos = now;
     }
 
     Demand demand(long now) {
-        boolean keepsAsking = isDemandSteady
+        boolean keepsAsking = isAppSteadilyRequestingLock
                 ? !hasSeriesEnded(now)
                 : openRequests > 0 && now - requestsOpenSinceNanos >= MIN_REQUEST_SPAN_FOR_STEADY_DEMAND_NANOS;
         return keepsAsking ? Demand.STEADY : hasSeenRequest ? Demand.OCCASIONAL : Demand.NONE;
@@ -78,7 +78,7 @@ final class AnonymousRequestTracker {
      * The time at which the result of {@link #demand} will change if no request starts or ends;
      * {@link TermAssignment#NEVER} if it will not.
      */
-    long nextDemandChangeNanos(long now) {
+    long nextLockDemandChangeAtNanos(long now) {
         if (demand(now) == Demand.STEADY) {
             return openRequests > 0 ? TermAssignment.NEVER : lastRequestEndNanos + MAX_REQUEST_GAP_NANOS;
         }

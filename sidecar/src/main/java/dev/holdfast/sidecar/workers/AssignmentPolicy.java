@@ -56,12 +56,12 @@ sealed interface AssignmentPolicy permits LeaderAssignmentPolicy, WhenHeldAssign
     void offerWorkerlessTermToOtherPods(WorkerCoordinator workerCoordinator, TermAssignment assignment);
 
     /** Whether this pod, which has no worker left, is still looking for a standby to take one of these terms. */
-    default boolean isLookingForStandby(Collection<TermAssignment> assignments) {
+    default boolean isLookingForStandbyPod(Collection<TermAssignment> assignments) {
         return false;
     }
 
     /** Whether requests without a worker id stop extending a term's validity once the term's worker is overdue. */
-    default boolean capsAnonymousValidityWhenWorkerIsOverdue() {
+    default boolean limitsValidityForAnonymousRequestsIfWorkerIsOverdue() {
         return true;
     }
 

@@ -26,7 +26,7 @@ final class LeaderAssignmentPolicy implements AssignmentPolicy {
     }
 
     @Override
-    public boolean isLookingForStandby(Collection<TermAssignment> assignments) {
+    public boolean isLookingForStandbyPod(Collection<TermAssignment> assignments) {
         return assignments.stream().anyMatch(assignment -> !assignment.foundNoStandbyPod);
     }
 }

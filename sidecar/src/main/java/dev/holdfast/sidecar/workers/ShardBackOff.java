@@ -26,7 +26,7 @@ final class ShardBackOff {
      * How long this pod declines shards after a repeated failure, even if the other pods decline them too. This gives
      * another pod that failed earlier time to poll and accept shards again.
      */
-    private static final long MIN_SHARD_REFUSAL_AFTER_REPEAT_FAILURE_NANOS =
+    private static final long MIN_TIME_TO_DECLINE_SHARDS_AFTER_REPEATED_FAILURE_NANOS =
             Duration.ofSeconds(5).toNanos();
 
     /**
@@ -34,14 +34,14 @@ final class ShardBackOff {
      * If such a pod is healthy, the failure is local to this pod. A pod that joined later proves nothing: it may be
      * healthy only because it missed an outage that affects all pods.
      */
-    private static final long MIN_PEER_ROSTER_AGE_TO_RULE_OUT_OUTAGE_NANOS =
+    private static final long MIN_AGE_OF_HEALTHY_PEER_TO_RULE_OUT_OUTAGE_NANOS =
             Duration.ofSeconds(10).toNanos();
 
     /** The longest backoff of the client libraries for a shard that keeps failing. */
     private static final long MAX_CLIENT_BACKOFF_NANOS = Duration.ofSeconds(30).toNanos();
 
     /** A client that stops gracefully announces its stop within this time after releasing its first shard. */
-    private static final long MAX_STOP_NOTIFICATION_DELAY_NANOS =
+    private static final long MAX_DELAY_UNTIL_CLIENT_ANNOUNCES_STOP_NANOS =
             Duration.ofSeconds(2).toNanos();
 
     private final WorkerHost host;
@@ -62,13 +62,13 @@ final class ShardBackOff {
 
         /**
          * When the client would retry the shard. Its backoff starts at one second and doubles with each repeat. The
-         * result is at least {@link #MIN_SHARD_REFUSAL_AFTER_REPEAT_FAILURE_NANOS} after the failure.
+         * result is at least {@link #MIN_TIME_TO_DECLINE_SHARDS_AFTER_REPEATED_FAILURE_NANOS} after the failure.
          */
         long clientRetryAtNanos() {
             return failedAtNanos
                     + Math.clamp(
                             Duration.ofSeconds(1L << Math.min(repeatCount, 5)).toNanos(),
-                            MIN_SHARD_REFUSAL_AFTER_REPEAT_FAILURE_NANOS,
+                            MIN_TIME_TO_DECLINE_SHARDS_AFTER_REPEATED_FAILURE_NANOS,
                             MAX_CLIENT_BACKOFF_NANOS);
         }
     }
@@ -145,7 +145,7 @@ final class ShardBackOff {
             lastFailureByShard.computeIfPresent(
                     shard,
                     (_, last) -> last.workerId.equals(worker)
-                                    && host.now() - last.failedAtNanos < MAX_STOP_NOTIFICATION_DELAY_NANOS
+                                    && host.now() - last.failedAtNanos < MAX_DELAY_UNTIL_CLIENT_ANNOUNCES_STOP_NANOS
                             ? previousFailureByShard.remove(shard)
                             : last);
         }
@@ -173,11 +173,11 @@ final class ShardBackOff {
         long lastFailure = reportAsFailingUntilNanos - MIN_BACKOFF_NANOS;
         boolean isOutage = now < reportAsFailingUntilNanos
                 && !host.hasOtherHealthyPodInShardRoster(
-                        Duration.ofNanos(now - lastFailure + MIN_PEER_ROSTER_AGE_TO_RULE_OUT_OUTAGE_NANOS));
+                        Duration.ofNanos(now - lastFailure + MIN_AGE_OF_HEALTHY_PEER_TO_RULE_OUT_OUTAGE_NANOS));
         return (isOutage && repeated.stream().allMatch(failure -> now >= failure.clientRetryAtNanos()))
                 || !host.hasOtherPodInShardRoster(repeated.stream()
                         .allMatch(failure ->
-                                now - failure.failedAtNanos >= MIN_SHARD_REFUSAL_AFTER_REPEAT_FAILURE_NANOS));
+                                now - failure.failedAtNanos >= MIN_TIME_TO_DECLINE_SHARDS_AFTER_REPEATED_FAILURE_NANOS));
     }
 
     private Stream<Failure> recentFailures() {
@@ -215,7 +215,7 @@ final class ShardBackOff {
         return noWorkerBackoff.isActive();
     }
 
-    boolean isBackingOffWithoutWorker() {
+    boolean hasLeftShardRosterForLackOfWorker() {
         return noWorkerBackoff.isActive();
     }
 }

@@ -29,7 +29,7 @@ final class TermAssignment {
     /** Marks a time or a sequence number as not set. It is greater than every real value. */
     static final long NEVER = Long.MAX_VALUE;
 
-    /** The value of {@link #newestWorkerSequenceAtDisconnect} in a crash loop, where no new worker may continue the term. */
+    /** The value of {@link #highestWorkerSequenceNumberAtDisconnect} in a crash loop, where no new worker may continue the term. */
     static final long SEQUENCE_THAT_BLOCKS_REPLACEMENT_WORKERS = NEVER - 1;
 
     enum Phase {
@@ -71,7 +71,7 @@ final class TermAssignment {
      * has not disconnected. Workers are numbered in order of appearance. Only a worker that appeared later, such as the
      * restarted process, may continue the term.
      */
-    long newestWorkerSequenceAtDisconnect = NEVER;
+    long highestWorkerSequenceNumberAtDisconnect = NEVER;
 
     /**
      * The deadline of the hand-over when it began, without any extra time that the worker gets to stop its work;
@@ -79,7 +79,7 @@ final class TermAssignment {
      */
     long originalHandOverDeadlineNanos = NEVER;
 
-    long nextStandbyCheckNanos;
+    long nextCheckForStandbyPodAtNanos;
 
     /** Whether the term has no worker, and the last check found no other pod that could take over. */
     boolean foundNoStandbyPod;
@@ -94,7 +94,7 @@ final class TermAssignment {
 
     /** Whether the term has a worker that has not disconnected, and no hand-over has begun. */
     boolean hasActiveWorker() {
-        return hasWorker() && newestWorkerSequenceAtDisconnect == NEVER && !term.isHandingOver();
+        return hasWorker() && highestWorkerSequenceNumberAtDisconnect == NEVER && !term.isHandingOver();
     }
 
     boolean hasWorker() {

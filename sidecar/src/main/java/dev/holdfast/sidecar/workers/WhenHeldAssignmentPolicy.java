@@ -40,7 +40,7 @@ final class WhenHeldAssignmentPolicy implements AssignmentPolicy {
     public void offerWorkerlessTermToOtherPods(WorkerCoordinator workerCoordinator, TermAssignment assignment) {}
 
     @Override
-    public boolean capsAnonymousValidityWhenWorkerIsOverdue() {
+    public boolean limitsValidityForAnonymousRequestsIfWorkerIsOverdue() {
         return false;
     }
 

@@ -71,11 +71,11 @@ public class WorkerCoordinator {
     static final long WORKER_RESPONSE_GRACE_PERIOD_NANOS = Duration.ofSeconds(2).toNanos();
 
     /** How often a pod without workers checks whether other pods could take its terms. */
-    private static final long STANDBY_CHECK_INTERVAL_NANOS =
+    private static final long STANDBY_POD_CHECK_INTERVAL_NANOS =
             Duration.ofSeconds(1).toNanos();
 
     /** A process that exits sooner than this after it got a term counts as crashed, even if its exit is graceful. */
-    private static final long MIN_TERM_TIME_FOR_NON_CRASH_EXIT_NANOS =
+    private static final long MIN_TIME_IN_TERM_FOR_EXIT_NOT_TO_COUNT_AS_CRASH_NANOS =
             Duration.ofSeconds(1).toNanos();
 
     private final AssignmentPolicy policy;
@@ -176,12 +176,12 @@ public class WorkerCoordinator {
             if (!term.worker().isEmpty()) {
                 resumed.phase = Phase.ASSIGNED;
                 resumed.reservedForWorkerUntilNanos = deadlineAfter(term.remainingWorkerReservation());
-                resumed.assignedAtNanos = host.now() - MIN_TERM_TIME_FOR_NON_CRASH_EXIT_NANOS;
+                resumed.assignedAtNanos = host.now() - MIN_TIME_IN_TERM_FOR_EXIT_NOT_TO_COUNT_AS_CRASH_NANOS;
                 resumed.pollDueAtNanos = host.now();
                 workerHistory = saved == History.NONE ? History.LONG_RUNNING : saved;
             }
             if (term.hasGrantedValidity()) {
-                anonymousRequests.recordRequestBeforeRestart();
+                anonymousRequests.markLockAsRequestedBeforeSidecarRestart();
             }
             assignmentByTerm.put(term, resumed);
         }
@@ -266,7 +266,7 @@ public class WorkerCoordinator {
     boolean mayGrantValidity(TermAssignment assignment, PollRequest pollRequest, long workerSequenceNumber) {
         boolean acceptsTerm = policy.mayAssignNewTermToWorker(this, pollRequest);
         boolean isOwn = assignment.belongsTo(pollRequest.workerId());
-        boolean replacesCrashed = acceptsTerm && workerSequenceNumber > assignment.newestWorkerSequenceAtDisconnect;
+        boolean replacesCrashed = acceptsTerm && workerSequenceNumber > assignment.highestWorkerSequenceNumberAtDisconnect;
         return switch (assignment.phase) {
             case UNASSIGNED -> acceptsTerm;
             case WORKER_UNKNOWN -> isFencingTokenListedInPoll(assignment, pollRequest);
@@ -308,7 +308,7 @@ public class WorkerCoordinator {
             assignment.validUntilNanos = Math.max(assignment.validUntilNanos, deadlineAfter(validFor));
             assignment.pollDueAtNanos =
                     host.now() + Math.min(assignment.term.untilRenewal().toNanos(), MAX_POLL_INTERVAL_NANOS);
-            assignment.newestWorkerSequenceAtDisconnect = NEVER;
+            assignment.highestWorkerSequenceNumberAtDisconnect = NEVER;
             assignment.foundNoStandbyPod = false;
         }
         return validFor;
@@ -339,10 +339,10 @@ public class WorkerCoordinator {
             workerHistory = History.NONE;
             update();
         }
-        refreshLockDemand();
+        updateIfLockDemandChanged();
         return () -> {
             anonymousRequests.onRequestEnd(host.now());
-            refreshLockDemand();
+            updateIfLockDemandChanged();
         };
     }
 
@@ -351,12 +351,12 @@ public class WorkerCoordinator {
      * lock. Otherwise it schedules an update for the time of the next such change. Most requests change nothing, and so
      * avoid the cost of an update.
      */
-    private void refreshLockDemand() {
+    private void updateIfLockDemandChanged() {
         long now = host.now();
         if (currentLockDemand(lastReport.status()) != lastReport.demand()) {
             update();
-        } else if (anonymousRequests.nextDemandChangeNanos(now) != NEVER) {
-            host.scheduleUpdateWithin(anonymousRequests.nextDemandChangeNanos(now) - now);
+        } else if (anonymousRequests.nextLockDemandChangeAtNanos(now) != NEVER) {
+            host.scheduleUpdateWithin(anonymousRequests.nextLockDemandChangeAtNanos(now) - now);
         }
     }
 
@@ -406,8 +406,8 @@ public class WorkerCoordinator {
     }
 
     /** Whether this pod has temporarily withdrawn from the lock's shards, because none of its workers took them. */
-    public boolean isBackingOffWithoutWorker() {
-        return shardBackOff.isBackingOffWithoutWorker();
+    public boolean hasLeftShardRosterForLackOfWorker() {
+        return shardBackOff.hasLeftShardRosterForLackOfWorker();
     }
 
     /** Returns the remaining validity of each term of this worker, without extending it. */
@@ -433,7 +433,7 @@ public class WorkerCoordinator {
             return Optional.empty();
         }
         boolean isOverdue = host.now() >= assignment.pollDueAtNanos
-                && policy.capsAnonymousValidityWhenWorkerIsOverdue()
+                && policy.limitsValidityForAnonymousRequestsIfWorkerIsOverdue()
                 && lastReport.status() != Status.WORKERS_GONE;
         long limit = Math.min(assignment.originalHandOverDeadlineNanos, isOverdue ? assignment.validUntilNanos : NEVER);
         return limit == NEVER ? Optional.empty() : Optional.of(timeUntil(limit));
@@ -487,7 +487,7 @@ public class WorkerCoordinator {
     public void onConnected(String id) {
         getOrCreateWorker(id).openConnections++;
         crashLoopDetector.retractCrash(id);
-        assignmentsOf(id).forEach(each -> each.newestWorkerSequenceAtDisconnect = NEVER);
+        assignmentsOf(id).forEach(each -> each.highestWorkerSequenceNumberAtDisconnect = NEVER);
     }
 
     /**
@@ -505,7 +505,7 @@ public class WorkerCoordinator {
             }
             for (TermAssignment each : own) {
                 each.endWorkerReservation(host.now());
-                each.newestWorkerSequenceAtDisconnect = isCrashLoop
+                each.highestWorkerSequenceNumberAtDisconnect = isCrashLoop
                         ? TermAssignment.SEQUENCE_THAT_BLOCKS_REPLACEMENT_WORKERS
                         : lastWorkerSequenceNumber;
             }
@@ -518,7 +518,7 @@ public class WorkerCoordinator {
                 && assignment.phase != Phase.ENDED
                 && !assignment.term.isHandingOver()
                 && (cause != DisconnectCause.BY_GRACEFUL_EXIT
-                        || host.now() - assignment.assignedAtNanos < MIN_TERM_TIME_FOR_NON_CRASH_EXIT_NANOS);
+                        || host.now() - assignment.assignedAtNanos < MIN_TIME_IN_TERM_FOR_EXIT_NOT_TO_COUNT_AS_CRASH_NANOS);
     }
 
     private List<TermAssignment> assignmentsOf(String id) {
@@ -537,21 +537,21 @@ public class WorkerCoordinator {
         workersById.values().removeIf(each -> each.openConnections == 0 && each.responsiveUntilNanos <= now);
         boolean hasNoAvailableWorker = hasNoAvailableWorker();
         long next = Math.min(
-                anonymousRequests.nextDemandChangeNanos(now),
+                anonymousRequests.nextLockDemandChangeAtNanos(now),
                 now < crashLoopDetector.crashLoopEndNanos() ? crashLoopDetector.crashLoopEndNanos() : NEVER);
         for (TermAssignment each : assignmentByTerm.values()) {
             if (each.hasWorker()) {
                 next = Math.min(next, each.mayHaveUnexpiredValidity() ? each.validUntilNanos : each.expiresAtNanos());
             } else if (policy.offersWorkerlessTermsToOtherPods() && isTermWithoutAvailableWorker(each)) {
                 offerToOtherPods(each);
-                next = Math.min(next, each.nextStandbyCheckNanos);
+                next = Math.min(next, each.nextCheckForStandbyPodAtNanos);
             }
         }
         if (shardBackOff.shouldYieldShardsAfterCrashLoop()) {
             assignmentByTerm.keySet().forEach(term -> term.handOver(false));
         }
         if (shardBackOff.update(anyResponsiveWorkerMatches(_ -> true))) {
-            next = Math.min(next, now + STANDBY_CHECK_INTERVAL_NANOS);
+            next = Math.min(next, now + STANDBY_POD_CHECK_INTERVAL_NANOS);
         }
         for (Worker each : workersById.values()) {
             next = Math.min(next, each.responsiveUntilNanos > now ? each.responsiveUntilNanos : NEVER);
@@ -576,7 +576,7 @@ public class WorkerCoordinator {
         if (workerHistory == History.NONE) {
             return Status.NO_WORKER_HISTORY;
         }
-        boolean isLookingForStandby = policy.isLookingForStandby(assignmentByTerm.values());
+        boolean isLookingForStandby = policy.isLookingForStandbyPod(assignmentByTerm.values());
         return !hasNoAvailableWorker
                 ? Status.WORKER_AVAILABLE
                 : isLookingForStandby ? Status.WORKERS_GONE_SEEKING_STANDBY : Status.WORKERS_GONE;
@@ -628,10 +628,10 @@ public class WorkerCoordinator {
         host.notifyWorkersToPoll();
     }
 
-    /** Offers a term without a worker to other pods, at most once per {@link #STANDBY_CHECK_INTERVAL_NANOS}. */
+    /** Offers a term without a worker to other pods, at most once per {@link #STANDBY_POD_CHECK_INTERVAL_NANOS}. */
     void offerToOtherPods(TermAssignment assignment) {
-        if (host.now() >= assignment.nextStandbyCheckNanos) {
-            assignment.nextStandbyCheckNanos = host.now() + STANDBY_CHECK_INTERVAL_NANOS;
+        if (host.now() >= assignment.nextCheckForStandbyPodAtNanos) {
+            assignment.nextCheckForStandbyPodAtNanos = host.now() + STANDBY_POD_CHECK_INTERVAL_NANOS;
             policy.offerWorkerlessTermToOtherPods(this, assignment);
         }
     }

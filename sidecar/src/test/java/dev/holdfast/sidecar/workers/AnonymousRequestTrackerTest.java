@@ -58,7 +58,7 @@ class AnonymousRequestTrackerTest {
             }
 
             assertThat(callers.demand(now + SECOND) != callers.demand(now))
-                    .isEqualTo(callers.nextDemandChangeNanos(now) == now + SECOND);
+                    .isEqualTo(callers.nextLockDemandChangeAtNanos(now) == now + SECOND);
         }
     }
 }
