@@ -75,7 +75,9 @@ record ShardOwners(int shardCount, List<ObservedTerm> currentTerms) {
         long crashes = losses.stream()
                 .filter(term -> term.ended() == TermLog.TermEndReason.Vanished)
                 .count();
-        return losses.size() > MAX_OWNER_CHANGES_PER_FLAPPING_WINDOW || crashes > MAX_OWNER_CRASHES_PER_FLAPPING_WINDOW ? losses.size() : 0;
+        return losses.size() > MAX_OWNER_CHANGES_PER_FLAPPING_WINDOW || crashes > MAX_OWNER_CRASHES_PER_FLAPPING_WINDOW
+                ? losses.size()
+                : 0;
     }
 
     /** Describes shard numbers for a message, such as {@code shards 0-3, 7}. */

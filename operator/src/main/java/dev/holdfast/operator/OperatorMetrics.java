@@ -58,7 +58,8 @@ final class OperatorMetrics {
      * increment, which Prometheus would otherwise miss.
      */
     void registerCounterOfQuarantinesEndedByWallClock(NodeClient nodes) {
-        FunctionCounter.builder("holdfast.operator.clock.recoveries", nodes, NodeClient::countQuarantinesEndedByWallClock)
+        FunctionCounter.builder(
+                        "holdfast.operator.clock.recoveries", nodes, NodeClient::countQuarantinesEndedByWallClock)
                 .description("How often this replica ended a quarantine while too few other Redis nodes could be read")
                 .register(registry);
     }

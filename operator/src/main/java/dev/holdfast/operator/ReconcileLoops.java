@@ -328,7 +328,8 @@ final class ReconcileLoops implements AutoCloseable {
         Optional.ofNullable(cluster)
                 .filter(ReconcileLoops::isManagedAndBootstrapped)
                 .ifPresentOrElse(
-                        nodeSetReconciler::timeQuarantinesAsStandbyReplica, nodeSetReconciler::pauseTimingQuarantinesAsStandbyReplica);
+                        nodeSetReconciler::timeQuarantinesAsStandbyReplica,
+                        nodeSetReconciler::pauseTimingQuarantinesAsStandbyReplica);
     }
 
     /** Whether the status of the cluster's Redis reports no quorum. Call it after {@link #fillCaches}. */

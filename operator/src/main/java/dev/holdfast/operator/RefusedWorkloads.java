@@ -117,7 +117,8 @@ final class RefusedWorkloads {
         } finally {
             lastRefusedWorkloads = found;
             long end = nanoClock.getAsLong();
-            nextPollNanos = end + Math.min((end - start) * POLL_DELAY_AS_MULTIPLE_OF_POLL_DURATION, MAX_BACKOFF.toNanos());
+            nextPollNanos =
+                    end + Math.min((end - start) * POLL_DELAY_AS_MULTIPLE_OF_POLL_DURATION, MAX_BACKOFF.toNanos());
         }
     }
 

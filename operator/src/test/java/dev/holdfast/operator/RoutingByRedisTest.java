@@ -134,8 +134,7 @@ class RoutingByRedisTest {
         proxy.closeConnections();
         Redlock silent = engine("web-2");
         Lease unreported = acquire(silent, WEB);
-        await().atMost(AWAIT_TIMEOUT)
-                .until(() -> leader.areCachesForRoutingCurrent() && !leader.areAllCachesCurrent());
+        await().atMost(AWAIT_TIMEOUT).until(() -> leader.areCachesForRoutingCurrent() && !leader.areAllCachesCurrent());
 
         awaitTraffic(2);
         assertThat(StaleClaimsTest.unreachableFor(silent)).isEmpty();

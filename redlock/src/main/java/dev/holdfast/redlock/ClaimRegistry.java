@@ -113,9 +113,7 @@ final class ClaimRegistry {
     /** Extracts the holder name from an id made by {@link #newIdForWaiterWhoseAppWantsLock}; empty for any other id. */
     static Optional<String> parseWaiterNameIfAppWantsLock(String waiterId) {
         int mark = waiterId.indexOf(APP_WANTS_LOCK_MARKER);
-        return mark < 0
-                ? Optional.empty()
-                : Optional.of(waiterId.substring(mark + APP_WANTS_LOCK_MARKER.length()));
+        return mark < 0 ? Optional.empty() : Optional.of(waiterId.substring(mark + APP_WANTS_LOCK_MARKER.length()));
     }
 
     /**

@@ -256,8 +256,9 @@ final class Engine {
             replyObserver.onReply(node, request, reply, responseNanos);
             run(() -> {
                 congestionMonitor.onReply(node, reply, responseNanos, received);
-                boolean counts =
-                        voter.map(serverTracker::recordAndVerifyRespondingServer).orElse(true) || !isVote;
+                boolean counts = voter.map(serverTracker::recordAndVerifyRespondingServer)
+                                .orElse(true)
+                        || !isVote;
                 // A reply from an unexpected server must not count. Report it as Unreachable instead of NoVote, because
                 // that server has executed the request, and the caller must still send it a release.
                 deliverReply(node, counts ? reply : new Reply.Unreachable("another server answered"), onReply);

@@ -31,7 +31,8 @@ final class EngineLeaseStore {
     private final Engine engine;
 
     /** For each saved lease that is held, a function that renews it. */
-    private final Map<LeaseFile.FileEntry, Supplier<CompletableFuture<?>>> renewCallbacksByFileEntry = new ConcurrentHashMap<>();
+    private final Map<LeaseFile.FileEntry, Supplier<CompletableFuture<?>>> renewCallbacksByFileEntry =
+            new ConcurrentHashMap<>();
 
     // What earlier processes saved for this engine, by slot: leases that can be resumed, and calls of {@link
     // Lease#releaseAndKeep} that may not have finished.

@@ -193,9 +193,7 @@ final class Membership {
             Member member = candidate.get().member;
             recordMemberOnServers(node, member, sights);
             boolean isRecorded = hasBeenListedAsMemberForFullQuarantine(node, candidate.get(), sights);
-            byClock = !isRecorded
-                    && rules.mayRestartTokensFromWallClock()
-                    && hasAgreementOutlastedQuarantine(sights);
+            byClock = !isRecorded && rules.mayRestartTokensFromWallClock() && hasAgreementOutlastedQuarantine(sights);
             if ((isRecorded || byClock)
                     && sights.probeResultAt(node).members().memberAt(node).equals(member)) {
                 grantVotingRights(node, loss, sights);

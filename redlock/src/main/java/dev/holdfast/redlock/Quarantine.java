@@ -61,7 +61,8 @@ final class Quarantine {
      * The interval between status requests to a voting node. It can be longer than for other nodes, because the status
      * is also requested at once whenever the node fails or refuses to vote.
      */
-    private static final long VOTING_NODE_POLL_INTERVAL_NANOS = Duration.ofSeconds(4).toNanos();
+    private static final long VOTING_NODE_POLL_INTERVAL_NANOS =
+            Duration.ofSeconds(4).toNanos();
 
     private final Engine engine;
     private final SafetyRules rules;

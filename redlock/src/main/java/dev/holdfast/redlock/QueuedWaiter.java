@@ -382,7 +382,8 @@ final class QueuedWaiter implements LocalWaitQueue.Waiter {
         long rankDelayNanos = Math.min(ahead * ATTEMPT_DELAY_PER_QUEUE_RANK_NANOS, MAX_RANK_DELAY_NANOS);
         boolean isFirst = ahead == 0 && nodesWithFreshRank.cardinality() >= engine.quorum;
         return yieldsToHigherPriorityWaiters()
-                ? rankDelayNanos + (isFirst ? ATTEMPT_DELAY_WHEN_FIRST_IN_QUEUE_NANOS : headStartForPreferredWaitersNanos)
+                ? rankDelayNanos
+                        + (isFirst ? ATTEMPT_DELAY_WHEN_FIRST_IN_QUEUE_NANOS : headStartForPreferredWaitersNanos)
                 : rankDelayNanos;
     }
 

@@ -120,8 +120,7 @@ public final class Roster implements AutoCloseable {
             } else if (successfulReadCount + pendingReplies < engine.quorum
                     && successfulReadCount + writesStoredOnQuarantinedNodes >= engine.quorum) {
                 finishWithCallback(onStored);
-            } else if (successfulReadCount + writesStoredOnQuarantinedNodes + pendingReplies
-                    < engine.quorum) {
+            } else if (successfulReadCount + writesStoredOnQuarantinedNodes + pendingReplies < engine.quorum) {
                 finishWithCallback(() -> onRead.accept(Optional.empty()));
             }
         }

@@ -486,7 +486,8 @@ public abstract class LockNodeContract {
 
     @Test
     void barRefusesEveryClientAndKeepsADisplacedLeaseUntilItHasExpired() {
-        LockRecord bar = new LockRecord(LockRecord.BLOCKED_AFTER_RELEASE_ATTEMPT_ID, 4_102_444_800_000L, 315_360_000_000L);
+        LockRecord bar =
+                new LockRecord(LockRecord.BLOCKED_AFTER_RELEASE_ATTEMPT_ID, 4_102_444_800_000L, 315_360_000_000L);
         bar("a", "bar");
         admit(3);
         assertThat(acquire("x@p", 5)).as("barred before the node voted").isEqualTo(new Reply.Held(bar, 3));

@@ -427,8 +427,8 @@ final class NodeState {
     void runPauseStep(String lock, String step, long now) {
         Entry at = entry(lock, now);
         Request.OnLock on = new Request.Observe(lock, "", 0);
-        boolean isBarred =
-                at.attempt.equals(LockRecord.BLOCKED_AFTER_RELEASE_ATTEMPT_ID) && at.leaseMillis == PAUSE_MARKER_LEASE_MILLIS;
+        boolean isBarred = at.attempt.equals(LockRecord.BLOCKED_AFTER_RELEASE_ATTEMPT_ID)
+                && at.leaseMillis == PAUSE_MARKER_LEASE_MILLIS;
         if (step.equals("lift")) {
             if (isBarred) {
                 String[] was = (at.owner.equals("-") ? "-,0,0" : at.owner).split(",", -1);

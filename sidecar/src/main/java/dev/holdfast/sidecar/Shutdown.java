@@ -148,8 +148,8 @@ record Shutdown(
         CompletableFuture<Void> rostersLeft = locks.stop(election -> election.stop(killed));
         CompletableFuture<Void> keysEnded = keyLeaseRegistry.stop();
         CompletableFuture<Boolean> hasEnded = podConditions
-                .map(pod ->
-                        pod.stop().thenApply(hasExited -> hasExited && !podTermination.maySidecarImageChangeHaveCausedSigterm()))
+                .map(pod -> pod.stop()
+                        .thenApply(hasExited -> hasExited && !podTermination.maySidecarImageChangeHaveCausedSigterm()))
                 .orElseGet(() -> CompletableFuture.completedFuture(false));
         if (awaitApiServerResult(hasEnded.copy(), sigtermAt)) {
             releaseAll();

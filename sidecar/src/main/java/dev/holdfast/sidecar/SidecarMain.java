@@ -143,7 +143,8 @@ public final class SidecarMain {
         metrics.registerOrphanedKeysGauge(
                 locks.ofType(ServedMutex.class).map(ServedMutex::name).toList(), orphans::countPossiblyOrphanedKeys);
         this.podTermination = new PodTerminationWatch(environment, pod, this::onApplicationKillDeadlineKnown);
-        new ReadinessWatch(environment, pod, locks::setHasBeenReady, locks::hasAnyIdlePriorityBecausePodWasNeverReady).start();
+        new ReadinessWatch(environment, pod, locks::setHasBeenReady, locks::hasAnyIdlePriorityBecausePodWasNeverReady)
+                .start();
         this.podWatch = startPolicy.startPodWatch(
                 environment,
                 pod,

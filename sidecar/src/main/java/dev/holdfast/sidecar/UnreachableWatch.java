@@ -66,8 +66,8 @@ final class UnreachableWatch {
     }
 
     void start() {
-        unreachableMarksInRedis.watch(
-                () -> readLocksForWhichPodIsMarkedUnreachable(markedLocks -> markedLocks.ifPresent(this::updatePrioritiesFromUnreachableMarks)));
+        unreachableMarksInRedis.watch(() -> readLocksForWhichPodIsMarkedUnreachable(
+                markedLocks -> markedLocks.ifPresent(this::updatePrioritiesFromUnreachableMarks)));
     }
 
     /**
@@ -106,7 +106,8 @@ final class UnreachableWatch {
 
     private synchronized void onPollResult(Optional<Set<String>> markedLocks) {
         isPolling = false;
-        updatePrioritiesFromUnreachableMarks(markedLocks.orElseGet(() -> Set.copyOf(apiServerResponseFutureByMarkedLock.keySet())));
+        updatePrioritiesFromUnreachableMarks(
+                markedLocks.orElseGet(() -> Set.copyOf(apiServerResponseFutureByMarkedLock.keySet())));
         apiServerResponseFutureByMarkedLock
                 .keySet()
                 .forEach(

@@ -296,7 +296,8 @@ public final class Holdfast implements AutoCloseable {
     }
 
     static void validateKeepFor(Duration keepFor) {
-        if (keepFor.compareTo(MIN_TIME_LOCKED_AFTER_RELEASE) < 0 || keepFor.compareTo(MAX_TIME_LOCKED_AFTER_RELEASE) > 0) {
+        if (keepFor.compareTo(MIN_TIME_LOCKED_AFTER_RELEASE) < 0
+                || keepFor.compareTo(MAX_TIME_LOCKED_AFTER_RELEASE) > 0) {
             throw new IllegalArgumentException("keepFor is " + keepFor + "; use one second to 24 hours");
         }
     }

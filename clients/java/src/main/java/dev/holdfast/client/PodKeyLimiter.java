@@ -60,7 +60,8 @@ final class PodKeyLimiter {
      *     such calls
      * @throws HoldfastException if the keys do not fit within the timeout
      */
-    KeyReservation reserveCapacityForKeys(int keyCount, boolean hasPriority, long timeoutNanos) throws InterruptedException {
+    KeyReservation reserveCapacityForKeys(int keyCount, boolean hasPriority, long timeoutNanos)
+            throws InterruptedException {
         KeyReservation reservation = new KeyReservation(keyCount);
         boolean isAdmitted = false;
         try {

@@ -184,8 +184,7 @@ final class QueuedCall {
     }
 
     private void acquirePermitOrThrow(KeyQueue queue) throws InterruptedException {
-        if (!queue.acquirePermit(
-                Math.max(remainingNanos(retryTimeout), MIN_TIMEOUT_TO_GET_QUEUE_PERMIT.toNanos()))) {
+        if (!queue.acquirePermit(Math.max(remainingNanos(retryTimeout), MIN_TIMEOUT_TO_GET_QUEUE_PERMIT.toNanos()))) {
             throw PodKeyLimiter.overloadError();
         }
     }

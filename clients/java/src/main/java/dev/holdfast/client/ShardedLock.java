@@ -145,7 +145,11 @@ public final class ShardedLock {
                     }
                     reported = shardAssignment.noShardsReason();
                     shardThreads.applyAssignment(
-                            shardAssignment, reply.sentAtNanos(), work, this::leaveShardedLockIfShuttingDown, worker::wake);
+                            shardAssignment,
+                            reply.sentAtNanos(),
+                            work,
+                            this::leaveShardedLockIfShuttingDown,
+                            worker::wake);
                     worker.sleepUnlessWoken(shardThreads.nextPollDelay());
                 }
             } finally {

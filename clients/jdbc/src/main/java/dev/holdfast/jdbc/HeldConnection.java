@@ -72,8 +72,9 @@ final class HeldConnection {
     void recordIfSqlAltersSession(String sql) {
         if (!mayHaveAlteredSessionState) {
             int end = sql.indexOf(';');
-            mayHaveAlteredSessionState = !STATEMENT_THAT_LEAVES_SESSION_UNCHANGED.matcher(sql).lookingAt()
-                    || (end >= 0 && !sql.substring(end + 1).isBlank());
+            mayHaveAlteredSessionState =
+                    !STATEMENT_THAT_LEAVES_SESSION_UNCHANGED.matcher(sql).lookingAt()
+                            || (end >= 0 && !sql.substring(end + 1).isBlank());
         }
     }
 

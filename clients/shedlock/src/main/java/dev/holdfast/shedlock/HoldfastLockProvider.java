@@ -109,7 +109,8 @@ public final class HoldfastLockProvider implements ExtensibleLockProvider {
                         lockConfiguration.getName(),
                         lockConfiguration.getLockAtLeastFor());
             }
-            key.releaseAndKeepLockedFor(remaining.compareTo(MAX_TIME_LOCKED_AFTER_RELEASE) < 0 ? remaining : MAX_TIME_LOCKED_AFTER_RELEASE);
+            key.releaseAndKeepLockedFor(
+                    remaining.compareTo(MAX_TIME_LOCKED_AFTER_RELEASE) < 0 ? remaining : MAX_TIME_LOCKED_AFTER_RELEASE);
         }
 
         private Duration heldDuration() {

@@ -108,7 +108,8 @@ public final class MigratingLockProvider implements ExtensibleLockProvider {
      * Releases the previous provider's lock for a task that will not run. It first extends the lock, if that is
      * supported, because only an extension can clear its {@code lockAtLeastFor}.
      */
-    private static void unlockPreviousProviderForSkippedTask(SimpleLock lockOfPreviousProvider, LockConfiguration config) {
+    private static void unlockPreviousProviderForSkippedTask(
+            SimpleLock lockOfPreviousProvider, LockConfiguration config) {
         Optional<SimpleLock> extended;
         try {
             extended = lockOfPreviousProvider.extend(config.getLockAtMostFor(), Duration.ZERO);

@@ -105,7 +105,8 @@ final class LockConfigurationCheck implements SmartInitializingSingleton {
      * library that uses the property is present. Without the library, the application may be using the property for a
      * purpose of its own.
      */
-    private List<String> withLockNameFromPropertyIfInEffect(List<String> locks, String property, OptionalLibrary library) {
+    private List<String> withLockNameFromPropertyIfInEffect(
+            List<String> locks, String property, OptionalLibrary library) {
         List<String> all = new ArrayList<>(locks);
         if (library.isPresent()
                 && StarterProperties.read(environment, StarterProperties.SIDECAR_URL_PROPERTY)

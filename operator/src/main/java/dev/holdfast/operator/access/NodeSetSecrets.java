@@ -148,7 +148,8 @@ final class NodeSetSecrets {
         setsWithUnsyncedUsers.add(uid); // Mark it before the write, whose response may be lost.
         store.write(
                 nodeFilesSecret,
-                LeaseBoundsStore.copyLeaseBoundsFromPreviousSecret(nodeFilesSecret, withNodeSetAsOwner(set, files.toSecret(set))));
+                LeaseBoundsStore.copyLeaseBoundsFromPreviousSecret(
+                        nodeFilesSecret, withNodeSetAsOwner(set, files.toSecret(set))));
         lastFilesBySetUid.put(uid, files);
         // Write the backup copy of the nodes' Secret before any sidecar learns of a new user. Errors are only logged,
         // because a quota that rejects the copy must not stop the set's reconciliation.

@@ -183,7 +183,8 @@ record DegradedCondition(String reason, String message, List<String> affectedPod
         return pods.holderPods().stream()
                 .flatMap(pod -> containerStatusesIfStartsWhenHeld(pod)
                         .flatMap(container -> describeContainerFailure(container).stream())
-                        .map(failure -> forProblemOfHolder("HolderNotRunning", pod, failure + "; repair or delete the pod")))
+                        .map(failure ->
+                                forProblemOfHolder("HolderNotRunning", pod, failure + "; repair or delete the pod")))
                 .findFirst();
     }
 

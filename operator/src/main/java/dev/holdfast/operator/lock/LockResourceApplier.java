@@ -43,8 +43,8 @@ final class LockResourceApplier {
             new ManagedResources<>(
                     Service.class,
                     (_, service) -> LockResources.isHolderService(service) && !Orphans.isOrphan(service));
-    private final ManagedResources<EndpointSlice, DistributedLock> endpointSlices =
-            new ManagedResources<>(EndpointSlice.class, (_, slice) -> LockResources.isEndpointSliceOfHolderService(slice));
+    private final ManagedResources<EndpointSlice, DistributedLock> endpointSlices = new ManagedResources<>(
+            EndpointSlice.class, (_, slice) -> LockResources.isEndpointSliceOfHolderService(slice));
     private final ManagedResources<RoleBinding, DistributedLock> roleBindings =
             new ManagedResources<>(RoleBinding.class, LockResources::isSidecarBinding);
 
@@ -140,8 +140,8 @@ final class LockResourceApplier {
     /** Sets the lock's pod condition to false on each pod that still reports a lease that it no longer holds. */
     void markStaleClaimantsAsNotHolding(LockHolders holders, ApplyErrors errors) {
         holders.staleClaimants()
-                .forEach(pod ->
-                        errors.runOrThrowIfTransient("Pod", () -> patches.markPodAsNotHolding(holders.lockName(), pod)));
+                .forEach(pod -> errors.runOrThrowIfTransient(
+                        "Pod", () -> patches.markPodAsNotHolding(holders.lockName(), pod)));
         holders.podsWithOnlyEndedLeases()
                 .forEach(pod -> errors.runOrThrowIfTransient(
                         "Pod", () -> patches.markPodAsNotHoldingAfterRedisCheck(holders.lockName(), pod)));

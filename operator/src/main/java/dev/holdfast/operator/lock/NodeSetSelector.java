@@ -158,10 +158,9 @@ final class NodeSetSelector {
                         .filter(set -> clusterNameIfShared(Optional.of(set)).isPresent())
                         .toList();
         return shared.stream()
-                .flatMap(
-                        set -> SharingRules.reasonToWaitUntilLockIsReportedAsUnshared(
-                                set, sharedSets.publishedLockDescription(set, name))
-                                .stream())
+                .flatMap(set -> SharingRules.reasonToWaitUntilLockIsReportedAsUnshared(
+                        set, sharedSets.publishedLockDescription(set, name))
+                        .stream())
                 .<NodeSetResolution>map(waiting -> waiting)
                 .findFirst()
                 .or(() -> SharingRules.reasonToWaitIfSpecMustNameSharedSet(

@@ -82,7 +82,8 @@ record Outage(DegradedCondition condition, Duration gracePeriod) {
      * Detects that the program under holdfast-run becomes ready in no pod. This needs its own check, because each term
      * starts the program again, so the lock always has a holder that appears to be starting.
      */
-    private static Optional<Outage> detectProgramUnderHoldfastRunNeverReady(DistributedLockSpec spec, LockHolders pods) {
+    private static Optional<Outage> detectProgramUnderHoldfastRunNeverReady(
+            DistributedLockSpec spec, LockHolders pods) {
         List<Pod> candidates =
                 pods.livePods().stream().filter(LockHolders::isCandidate).toList();
         // Require only one pod to report that it runs under holdfast-run, because a pod leaves that out of its

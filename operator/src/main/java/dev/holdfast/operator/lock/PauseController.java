@@ -268,8 +268,8 @@ final class PauseController {
         }
         // A restarted Redis node has lost the pause marker, so set it again before the node leaves quarantine. The
         // quarantine lasts longer than maxLeaseDuration.
-        Duration refreshInterval =
-                Collections.min(List.of(ready.nodes().maxLeaseDuration().dividedBy(3), MAX_PAUSE_MARKER_REFRESH_INTERVAL));
+        Duration refreshInterval = Collections.min(
+                List.of(ready.nodes().maxLeaseDuration().dividedBy(3), MAX_PAUSE_MARKER_REFRESH_INTERVAL));
         if (observedPause.get().isPaused()) {
             return refreshInterval;
         }
@@ -305,7 +305,9 @@ final class PauseController {
             return Optional.empty();
         }
         long now = nanoClock.getAsLong();
-        scheduledPauseMarkerRemovalsByLockUid.values().removeIf(other -> now - other.dueAtNanos > IDLE_STATE_TTL.toNanos());
+        scheduledPauseMarkerRemovalsByLockUid
+                .values()
+                .removeIf(other -> now - other.dueAtNanos > IDLE_STATE_TTL.toNanos());
         long dueAtNanos = scheduledPauseMarkerRemovalsByLockUid.computeIfAbsent(
                         uid(lock),
                         _ -> new MarkerRemoval(

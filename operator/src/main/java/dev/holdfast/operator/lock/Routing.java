@@ -74,8 +74,8 @@ record Routing(
         // reporting holders, which proves that pods can reach the API server. Without that condition, a sidecar that
         // cannot report would stay marked even after an outage of the API server has ended. The mark also makes a
         // sidecar report again after a restore of etcd.
-        Predicate<Pod> isSuperseded =
-                pod -> unreportedSlots == 0 && markedAsNotHoldingByOperatorAt(pods, pod).isPresent();
+        Predicate<Pod> isSuperseded = pod -> unreportedSlots == 0
+                && markedAsNotHoldingByOperatorAt(pods, pod).isPresent();
         Predicate<Pod> isLost = pod -> LockHolders.isOnLostKubernetesNode(pod)
                 || Stream.ofNullable(pod.getSpec().getNodeName()).anyMatch(lostNodes::contains)
                 || isOlderThan(pod.getMetadata().getDeletionTimestamp(), TERMINATION_OVERDUE_AFTER, now)

@@ -148,7 +148,8 @@ record TermEndReasons(DistributedLockSpec spec, LockHolders pods, Instant now) {
                         .filter(at -> !at.isBefore(parseTimeOrNow(term.since()))
                                 && !at.isAfter(until.plus(TIMESTAMP_TOLERANCE)))
                         .isPresent())
-                .map(pod -> inferEndReasonFromPodStatus(pod, term, term.since(), until).applyTo(term, until))
+                .map(pod -> inferEndReasonFromPodStatus(pod, term, term.since(), until)
+                        .applyTo(term, until))
                 .orElse(term);
     }
 

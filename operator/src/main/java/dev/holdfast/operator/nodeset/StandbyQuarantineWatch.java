@@ -28,8 +28,8 @@ import org.jspecify.annotations.Nullable;
 final class StandbyQuarantineWatch {
 
     private final NodeClient nodeClient;
-    private final CompletableFuture<Function<String, Optional<EarlyAdmission>>> futureEarlyQuarantineEndPoliciesOfLeader =
-            new CompletableFuture<>();
+    private final CompletableFuture<Function<String, Optional<EarlyAdmission>>>
+            futureEarlyQuarantineEndPoliciesOfLeader = new CompletableFuture<>();
     private @Nullable WatchedSet watchedSet;
     private boolean isStopped;
 
@@ -71,8 +71,8 @@ final class StandbyQuarantineWatch {
      * leader, and then delegates to the leader's policy.
      */
     private EarlyAdmission policyDeferredUntilLeader(String uid) {
-        CompletableFuture<EarlyAdmission> early =
-                futureEarlyQuarantineEndPoliciesOfLeader.thenApply(all -> all.apply(uid).orElseThrow());
+        CompletableFuture<EarlyAdmission> early = futureEarlyQuarantineEndPoliciesOfLeader.thenApply(
+                all -> all.apply(uid).orElseThrow());
         return new EarlyAdmission() {
             @Override
             public CompletionStage<Bound> readBound() {

@@ -193,7 +193,10 @@ final class TrimRules {
                             .alsoCaching(Ownership::isAdoptableRedisStatefulSet)),
             Map.entry(
                     "networkpolicies",
-                    serverSideApplyRule(Ownership::isObjectNamedAfterOwner, API_STATUS_FIELDS.with(ANY_VALUE, "spec"), 8 * KIB)
+                    serverSideApplyRule(
+                                    Ownership::isObjectNamedAfterOwner,
+                                    API_STATUS_FIELDS.with(ANY_VALUE, "spec"),
+                                    8 * KIB)
                             .alsoCaching(Ownership::isOrphanedNodeSetObject)),
             Map.entry(
                     "poddisruptionbudgets",
@@ -460,8 +463,8 @@ final class TrimRules {
 
     private static Resource secretShape() {
         Shape owner = items(1, OWNER_REFERENCE_FIELDS)
-                .where((it, secret) ->
-                        Ownership.isObjectNamedAfterOwner(it, secret) || Ownership.isClusterRedisCredentialsSecret(secret));
+                .where((it, secret) -> Ownership.isObjectNamedAfterOwner(it, secret)
+                        || Ownership.isClusterRedisCredentialsSecret(secret));
         // Truncate an oversized lock configuration instead of dropping it. If it seemed absent, the operator could move
         // the lock to other Redis nodes while pods still use the old ones. The truncated text names no Redis nodes, so
         // the lock instead waits until its pods are gone.
@@ -489,8 +492,8 @@ final class TrimRules {
         Fields ofNode = ANNOTATIONS_KEPT_IN_CACHE.andOtherFields();
         Shape annotations = new Fields(
                 Map.of(),
-                (key, service) ->
-                        (Ownership.hasRedisNodeName(service) ? ofNode : ANNOTATIONS_KEPT_IN_CACHE).shapeOf(key, service));
+                (key, service) -> (Ownership.hasRedisNodeName(service) ? ofNode : ANNOTATIONS_KEPT_IN_CACHE)
+                        .shapeOf(key, service));
         Resource shape = serverSideApplyRule(
                         Ownership::isOwnedByLockOrNamedAfterNodeSet,
                         API_STATUS_FIELDS.with(ANY_VALUE, "spec"),

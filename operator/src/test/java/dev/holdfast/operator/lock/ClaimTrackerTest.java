@@ -73,7 +73,8 @@ class ClaimTrackerTest {
             endedTokens.add((long) token);
             holder = token % 2 == 1 ? "b" : "a";
 
-            assertThat(pass(Duration.ofSeconds(2)).podNamesContradictedByRedis()).isEmpty();
+            assertThat(pass(Duration.ofSeconds(2)).podNamesContradictedByRedis())
+                    .isEmpty();
 
             report(old, "Campaigning", "follows");
             hold(holder, token + 1, 0);

@@ -34,7 +34,8 @@ class ReleasedReportsTest {
 
     @Test
     void statusNamesThePodsThatDoNotReport() {
-        assertThat(DegradedCondition.podsThatStatusListsAsNotReporting(lock)).containsExactlyInAnyOrder("web-1", "web-2");
+        assertThat(DegradedCondition.podsThatStatusListsAsNotReporting(lock))
+                .containsExactlyInAnyOrder("web-1", "web-2");
     }
 
     @Test

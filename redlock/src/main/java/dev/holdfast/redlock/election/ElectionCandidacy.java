@@ -115,7 +115,8 @@ final class ElectionCandidacy {
      */
     private void applyPriority() {
         if (campaigningContender != null) {
-            campaigningContender.stand(isInLongBackoff ? Standing.LEAVING : priority, preferenceRank, applicationWantsLock);
+            campaigningContender.stand(
+                    isInLongBackoff ? Standing.LEAVING : priority, preferenceRank, applicationWantsLock);
         }
     }
 }

@@ -126,7 +126,9 @@ final class ShardPlanExecutor {
         List<String> standbys = next.standbys();
         List<String> secondStandbys = next.secondStandbys();
         for (int shard = 0; shard < isShardWanted.length; shard++) {
-            elections.get(shard).setStandbyPodForShard(standbys.get(shard).equals(own.pod()) ? NO_POD : standbys.get(shard));
+            elections
+                    .get(shard)
+                    .setStandbyPodForShard(standbys.get(shard).equals(own.pod()) ? NO_POD : standbys.get(shard));
             boolean isStandby = standbys.get(shard).equals(own.pod())
                     || secondStandbys.get(shard).equals(own.pod());
             if (planned.get(shard).equals(own.pod())

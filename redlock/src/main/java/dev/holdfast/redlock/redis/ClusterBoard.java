@@ -202,7 +202,8 @@ public final class ClusterBoard {
             ClusterReport.parse(stringOrEmpty(texts, i), now).ifPresent(found -> reports.put(cluster, found));
         }
         String own = set.clusters().getFirst();
-        if (!report.servers().isEmpty() && claim.mayOverwriteReportOf(identityInReportWithOwnClusterName(set, reports))) {
+        if (!report.servers().isEmpty()
+                && claim.mayOverwriteReportOf(identityInReportWithOwnClusterName(set, reports))) {
             Object stored = connection.call(command(
                             Command.EVAL,
                             COMPARE_AND_SET_SCRIPT,

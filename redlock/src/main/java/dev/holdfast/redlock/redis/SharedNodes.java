@@ -258,7 +258,10 @@ public final class SharedNodes {
             for (int from = 0; from < all.size(); from += BATCH_SIZE) {
                 List<String> some = all.subList(from, Math.min(from + BATCH_SIZE, all.size()));
                 some.forEach(uid -> connection.bufferCommand(command(
-                        Command.GETRANGE, new NodeKeys(uid).admissionMarkerKey(), "0", MAX_OFFSET_TO_READ_OF_ADMISSION_MARKER)));
+                        Command.GETRANGE,
+                        new NodeKeys(uid).admissionMarkerKey(),
+                        "0",
+                        MAX_OFFSET_TO_READ_OF_ADMISSION_MARKER)));
                 List<?> markers = connection.getMany(some.size());
                 for (int i = 0; i < some.size(); i++) {
                     if (markers.get(i) instanceof byte[] marker

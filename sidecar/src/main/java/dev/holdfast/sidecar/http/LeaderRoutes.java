@@ -42,7 +42,8 @@ final class LeaderRoutes {
                 .get(
                         "/v1/locks/:lock",
                         locks.withShardsOrElse(
-                                ShardRoutes::handlePoll, withLeaderLockOrRespondWithMutexState(LeaderRoutes::handleLeaderPoll)))
+                                ShardRoutes::handlePoll,
+                                withLeaderLockOrRespondWithMutexState(LeaderRoutes::handleLeaderPoll)))
                 .getForMonitoring(
                         "/v1/locks/:lock/status",
                         locks.withShardsOrElse(

@@ -93,7 +93,8 @@ final class LeaseRoutes {
      */
     private static void releaseByPost(Call call, Grant lease) {
         Optional<Duration> inQuery = parseKeepForParameterFromQuery(call);
-        Optional<Duration> inBody = parseKeepForParameter(RequestParams.parseBody(call, "{\"keepFor\":\"5m\"}", "keepFor"));
+        Optional<Duration> inBody =
+                parseKeepForParameter(RequestParams.parseBody(call, "{\"keepFor\":\"5m\"}", "keepFor"));
         if (inQuery.isPresent() && inBody.isPresent()) {
             throw new BadRequestException("keepFor is in both the query and the body; give it once");
         }

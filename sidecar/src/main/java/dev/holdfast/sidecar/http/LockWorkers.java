@@ -197,8 +197,9 @@ final class LockWorkers implements WorkerHost {
      */
     Function<Election, Leadership> leadershipAfterResignation(Call call) {
         var own = call.workerHeaders().map(worker -> workerCoordinator.remainingValidityOf(worker.id()));
-        return election ->
-                own.isPresent() ? leadershipForWorker(election, own.get()) : grantValidityToRequestWithoutWorkerId(election);
+        return election -> own.isPresent()
+                ? leadershipForWorker(election, own.get())
+                : grantValidityToRequestWithoutWorkerId(election);
     }
 
     /** Whether the caller may start a hand-over. A worker may do so only if the current term is assigned to it. */

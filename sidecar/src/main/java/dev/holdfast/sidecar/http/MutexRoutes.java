@@ -59,7 +59,9 @@ final class MutexRoutes {
                         "/v1/locks/:lock/acquire",
                         Call.MAX_BATCH_BODY_BYTES,
                         locks.withMutex(this::handleAcquireSeveralKeys))
-                .get("/v1/locks/:lock/keys/:key/hold", locks.withMutex(MutexRoutes::acquireAndHoldKeyWhileStreamIsOpen));
+                .get(
+                        "/v1/locks/:lock/keys/:key/hold",
+                        locks.withMutex(MutexRoutes::acquireAndHoldKeyWhileStreamIsOpen));
     }
 
     private static Key keyFromPath(Call call) {
@@ -282,8 +284,7 @@ final class MutexRoutes {
         if (!validFor.isPositive()) {
             // The key was lost before the client could be told that it holds it. Treat that like a success response
             // that was never read, so that a retry with the same requestId acquires the key anew.
-            lease.trackResponseDelivery()
-                    .run();
+            lease.trackResponseDelivery().run();
             call.reject(leaseLostProblem());
             return;
         }
@@ -358,8 +359,7 @@ final class MutexRoutes {
                         // The key was acquired, but the client has already disconnected, so count the response as
                         // unread. That releases the key, unless a retry with the same requestId has already received
                         // it.
-                        lease.trackResponseDelivery()
-                                .run();
+                        lease.trackResponseDelivery().run();
                     }
                 });
         return outcome;

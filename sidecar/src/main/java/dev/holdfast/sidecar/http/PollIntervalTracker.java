@@ -12,7 +12,8 @@ import org.jspecify.annotations.Nullable;
  * estimate how much notice they need. Use it on the event loop only.
  */
 final class PollIntervalTracker {
-    private static final long MIN_NOTICE_BEFORE_SHARD_HAND_OVER_NANOS = Duration.ofSeconds(1).toNanos();
+    private static final long MIN_NOTICE_BEFORE_SHARD_HAND_OVER_NANOS =
+            Duration.ofSeconds(1).toNanos();
 
     /** A ring buffer of the intervals between the most recent polls, in nanoseconds. */
     private final long[] recentIntervalsNanos = new long[16];

@@ -86,8 +86,8 @@ final class ShardRoutes {
                 RequestParams.parseBody(call, "{} or " + EXAMPLE_RELEASE_BODY, "shard", "fencingToken", "standDown");
         Optional<Long> shard = body.optionalLong("shard");
         Optional<Long> token = body.optionalLong("fencingToken");
-        Optional<Duration> standDown =
-                body.optionalDuration("standDown", RequestParams.MIN_DURATION, LeaderRoutes.MAX_STAND_DOWN_AFTER_RESIGNING);
+        Optional<Duration> standDown = body.optionalDuration(
+                "standDown", RequestParams.MIN_DURATION, LeaderRoutes.MAX_STAND_DOWN_AFTER_RESIGNING);
         lock.pollIntervalTracker().markAppCanReleaseShardsBeforeExpiry();
         if (shard.isPresent() && token.isPresent()) {
             releaseShard(call, lock, shard.get(), token.get(), standDown);

@@ -93,7 +93,8 @@ final class UnreadResponseDetector extends ChannelDuplexHandler {
         DuplexChannel channel = (DuplexChannel) context.channel();
         if (!channel.isInputShutdown()) {
             channel.shutdownOutput();
-            context.executor().schedule(() -> context.close(), 2 * MAX_TCP_RESET_CHECK_DELAY_MILLIS, TimeUnit.MILLISECONDS);
+            context.executor()
+                    .schedule(() -> context.close(), 2 * MAX_TCP_RESET_CHECK_DELAY_MILLIS, TimeUnit.MILLISECONDS);
         }
     }
 

@@ -118,8 +118,7 @@ public final class KeyLease implements Grant {
         this.lockName = lock.name();
         // Check the slot too. A lease that is resumed after a sidecar restart may have a slot above 0, although the
         // lock has since been changed to a single holder.
-        this.allowsMultipleHolders =
-                lock.holders() > 1 || lease.slot() > 0;
+        this.allowsMultipleHolders = lock.holders() > 1 || lease.slot() > 0;
         this.key = key;
         this.options = state.options();
         this.caller = state.caller();
@@ -382,8 +381,7 @@ public final class KeyLease implements Grant {
             environment.after(leaseDuration.toNanos(), () -> {
                 // The caller has retried its acquire request since the restart. It may not read that response either,
                 // so check again after another lease duration.
-                if (possiblyDeliveredResponseCount.get()
-                        > 1) {
+                if (possiblyDeliveredResponseCount.get() > 1) {
                     scheduleHandOverIfCallerSendsNoRequest();
                 } else if (!isAcknowledgedByCaller()) {
                     whenReleasedUnacknowledged.complete(null);

@@ -118,8 +118,8 @@ final class PodPriorityWatch implements PodWatch {
         heldLockCount += isHeld ? 1 : -1;
         if (isHeld && heldLockCount == 1) {
             checkCountSinceLockAcquired = 0;
-            applicationCheckTimer =
-                    environment.after(APP_CHECK_INTERVAL_WHILE_HOLDING_LOCK.toNanos(), this::checkApplicationWhileHoldingLock);
+            applicationCheckTimer = environment.after(
+                    APP_CHECK_INTERVAL_WHILE_HOLDING_LOCK.toNanos(), this::checkApplicationWhileHoldingLock);
         } else if (heldLockCount == 0) {
             applicationCheckTimer.cancel();
         }
@@ -164,7 +164,9 @@ final class PodPriorityWatch implements PodWatch {
         podReadTimer.cancel();
         if (containersPhase != ContainersPhase.STEADY) {
             podReadTimer = environment.after(
-                    minNanos(podReadDelay, heldLockCount > 0 ? MAX_POD_READ_DELAY_WHILE_HOLDING_LOCK : MAX_POD_READ_DELAY),
+                    minNanos(
+                            podReadDelay,
+                            heldLockCount > 0 ? MAX_POD_READ_DELAY_WHILE_HOLDING_LOCK : MAX_POD_READ_DELAY),
                     this::readPodAndBackOff);
         }
     }
@@ -183,8 +185,8 @@ final class PodPriorityWatch implements PodWatch {
             return;
         }
         applicationCheckTimer.cancel();
-        applicationCheckTimer =
-                environment.after(APP_CHECK_INTERVAL_WHILE_HOLDING_LOCK.toNanos(), this::checkApplicationWhileHoldingLock);
+        applicationCheckTimer = environment.after(
+                APP_CHECK_INTERVAL_WHILE_HOLDING_LOCK.toNanos(), this::checkApplicationWhileHoldingLock);
         checkCountSinceLockAcquired++;
         checkCountSinceLastAppRequest = hasAppSentRequestSinceLastCheck ? 0 : checkCountSinceLastAppRequest + 1;
         hasAppSentRequestSinceLastCheck = false;

@@ -202,7 +202,8 @@ final class UnstartedHolderWatch implements PodWatch {
                         || (!isFailingLivenessProbe && !isFailingStartupProbe && locks.areAllHeld()))) {
             pod.setStartAllowed(true);
         }
-        if (!wasApplicationContainerCreated && (sidecarRestartCountWhenRestartWasRequested.isPresent() || locks.isAnyHeld())) {
+        if (!wasApplicationContainerCreated
+                && (sidecarRestartCountWhenRestartWasRequested.isPresent() || locks.isAnyHeld())) {
             podReadTimer = environment.after(POD_POLL_INTERVAL.toNanos(), pod::read);
         }
     }

@@ -176,8 +176,8 @@ final class ShardBackOff {
                         Duration.ofNanos(now - lastFailure + MIN_AGE_OF_HEALTHY_PEER_TO_RULE_OUT_OUTAGE_NANOS));
         return (isOutage && repeated.stream().allMatch(failure -> now >= failure.clientRetryAtNanos()))
                 || !host.hasOtherPodInShardRoster(repeated.stream()
-                        .allMatch(failure ->
-                                now - failure.failedAtNanos >= MIN_TIME_TO_DECLINE_SHARDS_AFTER_REPEATED_FAILURE_NANOS));
+                        .allMatch(failure -> now - failure.failedAtNanos
+                                >= MIN_TIME_TO_DECLINE_SHARDS_AFTER_REPEATED_FAILURE_NANOS));
     }
 
     private Stream<Failure> recentFailures() {

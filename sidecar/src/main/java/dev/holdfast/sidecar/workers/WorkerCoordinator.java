@@ -266,7 +266,8 @@ public class WorkerCoordinator {
     boolean mayGrantValidity(TermAssignment assignment, PollRequest pollRequest, long workerSequenceNumber) {
         boolean acceptsTerm = policy.mayAssignNewTermToWorker(this, pollRequest);
         boolean isOwn = assignment.belongsTo(pollRequest.workerId());
-        boolean replacesCrashed = acceptsTerm && workerSequenceNumber > assignment.highestWorkerSequenceNumberAtDisconnect;
+        boolean replacesCrashed =
+                acceptsTerm && workerSequenceNumber > assignment.highestWorkerSequenceNumberAtDisconnect;
         return switch (assignment.phase) {
             case UNASSIGNED -> acceptsTerm;
             case WORKER_UNKNOWN -> isFencingTokenListedInPoll(assignment, pollRequest);
@@ -518,7 +519,8 @@ public class WorkerCoordinator {
                 && assignment.phase != Phase.ENDED
                 && !assignment.term.isHandingOver()
                 && (cause != DisconnectCause.BY_GRACEFUL_EXIT
-                        || host.now() - assignment.assignedAtNanos < MIN_TIME_IN_TERM_FOR_EXIT_NOT_TO_COUNT_AS_CRASH_NANOS);
+                        || host.now() - assignment.assignedAtNanos
+                                < MIN_TIME_IN_TERM_FOR_EXIT_NOT_TO_COUNT_AS_CRASH_NANOS);
     }
 
     private List<TermAssignment> assignmentsOf(String id) {

@@ -66,7 +66,8 @@ public record StandbyReadyCondition(List<ClusterShare> clusters, String reason, 
             return pods.candidateCount();
         }
         return !sharedLock.unresponsiveClusters().contains(cluster)
-                        && lockReportOfOtherCluster(sharedLock, cluster) instanceof ClusterLockReport.OnSharedSet onSharedSet
+                        && lockReportOfOtherCluster(sharedLock, cluster)
+                                instanceof ClusterLockReport.OnSharedSet onSharedSet
                 ? onSharedSet.candidateCount()
                 : 0;
     }

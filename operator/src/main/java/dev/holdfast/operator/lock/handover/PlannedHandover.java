@@ -61,7 +61,8 @@ record PlannedHandover(HeldLease heldLease, RankedPod successor, HandoverCause c
                 heldLease.pod(),
                 Map.of(
                         PodContract.resignAnnotation(lock), resignRequest().text(),
-                        annotationNameForCopyOfOperatorRequest(lock), resignRequest().text(),
+                        annotationNameForCopyOfOperatorRequest(lock),
+                                resignRequest().text(),
                         PodContract.rolloutAnnotation(lock), cause.annotationValue(heldLease.token()))));
         return patches;
     }

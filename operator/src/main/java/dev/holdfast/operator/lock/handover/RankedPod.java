@@ -82,7 +82,9 @@ record RankedPod(
         if (!startsWhenHeld() && LockHolders.conditionMessage(lock, pod).has(Flag.FAILING)) {
             return Optional.of("its containers are failing");
         }
-        return wouldYieldBecauseAppNeverRequestedLock ? Optional.of("its application has never asked for the lock") : Optional.empty();
+        return wouldYieldBecauseAppNeverRequestedLock
+                ? Optional.of("its application has never asked for the lock")
+                : Optional.empty();
     }
 
     /**

@@ -143,8 +143,8 @@ public record Succession(
         return applicableHandoverCauses(heldLease)
                 .flatMap(cause -> successorCandidates(heldLease, cause)
                         .filter(pod -> isAvailableAsSuccessor.test(pod) && isHandoverDue(heldLease, pod, cause))
-                        .map(pod ->
-                                new PlannedHandover(heldLease, pod, cause, holderIfHandoverCountsAsItsFailure(heldLease, cause))))
+                        .map(pod -> new PlannedHandover(
+                                heldLease, pod, cause, holderIfHandoverCountsAsItsFailure(heldLease, cause))))
                 .findFirst();
     }
 
@@ -198,8 +198,9 @@ public record Succession(
                 .toList();
         boolean haveExpired = failed.stream()
                 .flatMap(pod -> PodFailure.of(pods.lockName(), pod).stream())
-                .allMatch(failure ->
-                        failure.backoffEnd().plus(DELAY_BEFORE_RESETTING_POD_FAILURE_COUNTS).isBefore(now));
+                .allMatch(failure -> failure.backoffEnd()
+                        .plus(DELAY_BEFORE_RESETTING_POD_FAILURE_COUNTS)
+                        .isBefore(now));
         return haveExpired ? failed : List.of();
     }
 
@@ -235,7 +236,8 @@ public record Succession(
 
     /** The causes that may move the lock from this holder, the most urgent first. */
     private Stream<HandoverCause> applicableHandoverCauses(HeldLease heldLease) {
-        Predicate<HandoverCause> isMandatory = cause -> HandoverPolicy.of(cause).handsOverDespiteUserRequestOrHarmToHolder();
+        Predicate<HandoverCause> isMandatory =
+                cause -> HandoverPolicy.of(cause).handsOverDespiteUserRequestOrHarmToHolder();
         if (isHolderTerminating(heldLease)
                 || pendingHandoverCause(heldLease).filter(isMandatory.negate()).isPresent()) {
             return Stream.empty();

@@ -159,11 +159,12 @@ public record ClusterAgreement(String reason, String message) {
         }
         return localView
                 .filter(server -> !server.id().equals(reportedServerId))
-                .map(server -> server.uptime().compareTo(report.age().plus(MAX_DELAY_FROM_READING_TO_REPORTING_SERVER_ID)) < 0
-                        ? notReached(cluster, address) // The server may have restarted since the report.
-                        : new ClusterAgreement(
-                                REASON_SERVER_MISMATCH,
-                                "cluster " + cluster + " reaches another server at " + address));
+                .map(server ->
+                        server.uptime().compareTo(report.age().plus(MAX_DELAY_FROM_READING_TO_REPORTING_SERVER_ID)) < 0
+                                ? notReached(cluster, address) // The server may have restarted since the report.
+                                : new ClusterAgreement(
+                                        REASON_SERVER_MISMATCH,
+                                        "cluster " + cluster + " reaches another server at " + address));
     }
 
     private static ClusterAgreement notReached(String cluster, String address) {

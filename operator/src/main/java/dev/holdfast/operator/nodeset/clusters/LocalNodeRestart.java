@@ -139,8 +139,8 @@ final class LocalNodeRestart {
         return describeWaitForNonVotingNode(
                         nodeClient.inspect(node.set(), credentials).nodes())
                 .or(() -> Optional.of("the Redis nodes answer faster")
-                        .filter(_ ->
-                                System.nanoTime() - startNanos > MAX_EVICTION_DELAY_AFTER_REQUESTING_RESTART_LOCK.toNanos()));
+                        .filter(_ -> System.nanoTime() - startNanos
+                                > MAX_EVICTION_DELAY_AFTER_REQUESTING_RESTART_LOCK.toNanos()));
     }
 
     private boolean callRestartLock(LocalNode node, Credentials credentials, Function<RestartTurn, Boolean> work) {

@@ -138,6 +138,7 @@ public final class LocalNodes {
             NodeClient.Credentials credentials,
             List<Node> nodeStates,
             ApplyErrors errors) {
-        return localNodeRestart.updatePodReadinessAndEvictIfOutdated(localNodeSnapshot, credentials, nodeStates, errors);
+        return localNodeRestart.updatePodReadinessAndEvictIfOutdated(
+                localNodeSnapshot, credentials, nodeStates, errors);
     }
 }

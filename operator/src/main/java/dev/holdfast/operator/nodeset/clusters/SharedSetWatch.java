@@ -263,7 +263,10 @@ final class SharedSetWatch implements AutoCloseable {
         return new SharedLock(
                 sharing,
                 Optional.of(agreement).filter(ClusterAgreement::excludesThisCluster),
-                dependencies.locks.namesOfLocksOnSharedSet(publishedDescriptionsByLock).contains(name),
+                dependencies
+                        .locks
+                        .namesOfLocksOnSharedSet(publishedDescriptionsByLock)
+                        .contains(name),
                 otherClusterReports.entrySet().stream()
                         .collect(Collectors.toUnmodifiableMap(
                                 Map.Entry::getKey,
