@@ -13,8 +13,9 @@ import (
 // context's timeout waiting for a busy key. Keys are granted in FIFO order, so under overload every call gets its key
 // too late to finish, and almost none succeeds.
 //
-// It ignores timeouts that a shorter wait would not prevent: those caused by slow work, and those of calls during which
-// this process never got the key, as in an outage or behind one slow holder.
+// It does not warn if a shorter wait would not have prevented the timeout:
+//   - The work itself was slow.
+//   - No call of this process got the key during the wait, as in an outage or behind one slow holder.
 func (c *callLimiter) warnIfWaitConsumedDeadline(ctx context.Context, k keyRequest, o callOutcome) {
 	deadline, hasDeadline := ctx.Deadline()
 	if !hasDeadline || !errors.Is(ctx.Err(), context.DeadlineExceeded) || !o.processGotKeyDuringWait || k.keepFor != nil {

@@ -28,7 +28,7 @@ func floorMod(number int64, divisor int) int {
 }
 
 // keyName validates a key and returns the name to send to the sidecar: the key itself, or its hash if it exceeds the
-// length limit of released sidecars.
+// length limit of published sidecar versions.
 func keyName(key string) (string, error) {
 	if key == "" || !utf8.ValidString(key) {
 		return "", fmt.Errorf("%w: the key is %q; use a text in UTF-8 that is not empty", ErrRefused, key)

@@ -46,7 +46,8 @@ func Wait(duration time.Duration) Option {
 
 // KeepFor keeps the key locked for a duration, from one second to 24 hours, after the work has returned nil. It cannot
 // be used with [Client.WithKeys]. The time counts from the release, so see [Client.Once] before you use it for a
-// scheduled job. If the lock has several holders, it keeps only the caller's slot.
+// scheduled job. If the lock allows several holders per key, only the caller's slot stays locked, and the other slots
+// remain available.
 func KeepFor(duration time.Duration) Option {
 	return func(r *keyRequest) { r.keepFor = &duration }
 }
@@ -63,9 +64,14 @@ func KeepFor(duration time.Duration) Option {
 // The lock must have holders: 1. If it allows several holders, Once releases the key without running the work, and
 // returns [ErrRefused].
 //
-// The work can run again if a process crashes just after it, or if most Redis nodes restart without storage. If it must
-// never run twice, record that it is done in the same transaction as its results. The errors are those of
-// [Client.WithKey], without [ErrHeld].
+// Completion is recorded in Redis when the key is released. If that record is missing, the work can run again, as in
+// these cases:
+//   - The process crashes or loses its lease before the release.
+//   - The sidecar does not save the release. Once then logs a warning, but returns no error.
+//   - A majority of the Redis nodes restart without persistent storage.
+//
+// If the work must never run twice, record that it is done in the same transaction as its results. The errors are those
+// of [Client.WithKey], without [ErrHeld].
 func (c *Client) Once(ctx context.Context, lock, key string, keepFor time.Duration, work func(context.Context, Lease) error) (hasRun bool, err error) {
 	for ; ; sleep(ctx, 2*retryDelay, nil) {
 		err := c.WithKey(ctx, lock, key, func(ctx context.Context, lease Lease) error {
@@ -105,8 +111,8 @@ func (c *Client) WithKey(ctx context.Context, lock, key string, work func(contex
 }
 
 // TryWithKey is like [Client.WithKey], but returns [ErrHeld] immediately if another caller holds the key, instead of
-// waiting for its release. A crashed holder counts as holding the key until its lease expires. A call after that waits
-// for up to one lease duration plus the lock's lockDelay, and then acquires the key.
+// waiting for its release. A crashed holder counts as holding the key until its lease expires. A call made after that
+// expiry waits for up to one lease duration plus the lock's lockDelay, and then acquires the key.
 //
 // With an older sidecar, it may take a third of the lease duration to return ErrHeld. Passing the [Wait] option makes
 // it return [ErrRefused].
@@ -239,8 +245,7 @@ func (k keyRequest) keyCount() int {
 }
 
 // waitsOnlyForRenewalOrRelease reports whether the request waits only until the key's holder renews or releases it.
-// That applies to a call for a single key without the Wait option, unless this request is one that does not wait at
-// all.
+// That is the default for a single key without the Wait option. It is false if isNonWaitingRequest is set.
 func (k keyRequest) waitsOnlyForRenewalOrRelease() bool {
 	return k.maxWait <= 0 && k.Keys == nil && !k.isNonWaitingRequest
 }
@@ -258,8 +263,8 @@ func (c *Client) tryAcquire(ctx context.Context, k keyRequest) (*term, response,
 	if r.status != http.StatusBadRequest {
 		return t, r, err
 	}
-	// The sidecar is too old to support waitFor "overdue". Do not remember that, because it may be upgraded at any
-	// time.
+	// The sidecar is too old for waitFor "overdue", which waits only if the holder's lease has expired. Fall back for
+	// this call only, because the sidecar may be upgraded at any time.
 	k.Wait, k.WaitFor = "0ms", ""
 	for begun := time.Now(); ; sleep(ctx, rand.N(retryDelay), nil) {
 		t, r, err = c.acquireWithRetries(ctx, k)
@@ -269,8 +274,8 @@ func (c *Client) tryAcquire(ctx context.Context, k keyRequest) (*term, response,
 		if string(r.Holder) != "null" {
 			break
 		}
-		// A refusal that names no holder means that competing callers each got only a minority of the Redis nodes.
-		// Retry, or else all of them could give up on a free key.
+		// A "key is held" response (409) that names no holder means that competing callers each got only a minority of
+		// the Redis nodes. Retry, or else all of them could give up on a free key.
 		if time.Since(begun) >= requestTimeout {
 			return nil, r, err
 		}
@@ -311,8 +316,8 @@ func (c *Client) acquireWithRetries(ctx context.Context, k keyRequest) (*term, r
 			}
 			r, err = c.sendWithLivenessChecks(ctx, left, k)
 		}
-		// After a lost response, a refusal normally leads to a new request. For TryWithKey it is final, because a new
-		// request could get the key when its holder releases it, which TryWithKey must never do.
+		// After a lost response, a 409 (key is held) normally leads to a new request. For TryWithKey it is final,
+		// because a new request could get the key when its holder releases it, which TryWithKey must never do.
 		isRefusalFinal := (!isResponseMissing || (k.isTryWithKey && !r.isDuplicateRequest())) && (k.isNonWaitingRequest || clock.Now()-k.startedAt >= k.maxWait)
 		isResponseMissing = r.status == 0
 		switch {

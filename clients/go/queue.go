@@ -72,9 +72,9 @@ const (
 	kindProbe                         // non-waiting first requests under load; one queue serves all keys
 )
 
-// permits returns how many permits a queue of this kind starts with, and how many it can reach with shared permits. The
-// kinds whose requests wait in the sidecar start with one permit, so that such requests cannot use up the pod's key
-// limit.
+// permits returns how many permits a keyQueue of this queueKind starts with, and how many it can reach by borrowing
+// from the pool of maxSharedPermits. A queue whose requests block in the sidecar starts with one permit, so that
+// blocked requests cannot use up maxKeysPerPod.
 func (kind queueKind) permits() (initial, limit int) {
 	switch kind {
 	case kindMultiKey:
@@ -95,7 +95,9 @@ type queueID struct {
 	holdsOtherKey bool   // Callers that hold another key have their own queues, to avoid deadlocks.
 }
 
-// A keyQueue is a FIFO semaphore for the calls of one kind for one key. Only calls with a permit go to the sidecar.
+// A keyQueue is a FIFO semaphore that limits how many acquire calls this process sends to the sidecar at once. Each
+// lock key has a separate queue for each queueKind, such as calls with a Wait or calls of WithKeys. The exception is
+// kindProbe, whose single queue serves all keys.
 type keyQueue struct {
 	id                 queueID
 	unavailablePermits chan struct{} // has one element for each permit that a call holds, or that the queue has not borrowed yet
@@ -134,8 +136,9 @@ func (c *callLimiter) acquire(ctx context.Context, k keyRequest, send acquireFun
 	if k.isTryWithKey {
 		return call()
 	}
-	// Join the final-attempt queue now, although the call may never need it. A queue is deleted when its last call
-	// leaves, and this keeps its last refusal available while any call for these keys is in progress.
+	// A call that times out in a local queue makes one final, non-waiting attempt, through this queue. Join it now,
+	// although this call may never need it. That keeps the queue and its cached "key is held" response alive while any
+	// call for these keys is in progress.
 	finalQueue := c.join(queueID{kindFinalAttempt, k.path, fmt.Sprintf("%q", k.Keys), k.holdsOtherKey})
 	defer c.leave(finalQueue)
 	defer func() { result = c.recordKeyGrantTime(finalQueue, k, result) }()
@@ -183,8 +186,10 @@ func (c *callLimiter) tryWithoutWaitingFirstUnderLoad(ctx context.Context, k key
 	return send(ctx, k)
 }
 
-// waitInQueuesAndCall takes a permit from the queue of each key, and then runs call. hasOutcome is false if the call's
-// Wait runs out first. For a call without the Wait option, it is false if a call ahead of it was refused meanwhile.
+// waitInQueuesAndCall takes a permit from the queue of each key, and then runs call. hasOutcome is false if call
+// was skipped for one of these reasons:
+//   - The duration of the Wait option ran out in a queue.
+//   - There is no Wait option, and a call ahead in the queue has meanwhile found the key held.
 func (c *callLimiter) waitInQueuesAndCall(ctx context.Context, k keyRequest, call func() callOutcome) (o callOutcome, hasOutcome bool) {
 	kind, keys, deadline := kindTimedWait, []string{""}, k.startedAt+min(max(k.maxWait, 0), forever/2)
 	if k.Keys != nil {
@@ -205,8 +210,8 @@ func (c *callLimiter) waitInQueuesAndCall(ctx context.Context, k keyRequest, cal
 		return call(), true
 	}
 	// A call without the Wait option has no deadline in the queue. Instead it uses the results of the calls ahead of
-	// it. A refusal since this call began shows that the holder is alive. A failure after this call's retry deadline
-	// shows that the sidecar has been unavailable for too long.
+	// it. A "key is held" response since this call began shows that the holder is alive. A failure after this call's
+	// retry deadline shows that the sidecar has been unavailable for too long.
 	refusal, failure := c.lastRefusalAndFailure(q)
 	if refusal.err != nil && refusal.completedAt >= k.startedAt {
 		return callOutcome{}, false
@@ -262,8 +267,9 @@ func (c *callLimiter) recordKeyGrantTime(q *keyQueue, k keyRequest, o callOutcom
 	return o
 }
 
-// recordRefusalOrFailure stores a refusal or a failure in the queue, for later calls to share. It ignores a cancelled
-// call, because the cause of its context may be the error of an unrelated call.
+// recordRefusalOrFailure stores a "key is held" response (409) or an ErrUnavailable in the queue, so that later calls
+// can reuse it instead of sending a request. It ignores a cancelled call, because the cause of its context may be the
+// error of an unrelated call.
 func (c *callLimiter) recordRefusalOrFailure(ctx context.Context, q *keyQueue, o callOutcome) callOutcome {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -333,8 +339,9 @@ func (c *callLimiter) reserveKeys(ctx context.Context, k keyRequest) error {
 	if k.isTryWithKey || k.holdsOtherKey {
 		waiting = &c.priorityWaiters
 	} else if c.keysInUse+r.keys > maxKeysPerPod-priorityOnlyKeysPerPod && c.keysInUseOrWaiting <= maxKeysPerPod {
-		// The call needs some of the keys that are set aside for priority calls. Let it use them if, after a short
-		// delay, the keys of all running and waiting calls still fit into the pod's limit.
+		// The call only fits by using priorityOnlyKeysPerPod, the part of the pod's key limit that is kept for
+		// TryWithKey and nested calls. Allow that if, after a short delay, the keys of all running and waiting calls
+		// still fit into the pod's limit.
 		c.mu.Unlock()
 		sleep(ctx, retryDelay, nil)
 		if c.mu.Lock(); c.keysInUseOrWaiting <= maxKeysPerPod {

@@ -37,9 +37,9 @@ func (s Shard) Owns(key string) bool { return ShardOf(key, s.shardCount) == s.sl
 // correctly.
 func (s Shard) OwnsID(id int64) bool { return floorMod(id, s.shardCount) == s.slot }
 
-// JoinShards registers this pod as a member of a lock of mode Shards, and returns when the other pods can see it. Call
-// it before the application reports Ready, so that a rollout can move the shards of an old pod directly to this one.
-// Call [Client.RunShards] immediately afterwards. The error is the cause of ctx, or [ErrRefused].
+// JoinShards registers this pod as a candidate for the shards of a lock of mode Shards, and returns when the other pods
+// can see it. Call it before the application reports Ready, so that a rollout can move the shards of an old pod
+// directly to this one. Call [Client.RunShards] immediately afterwards. The error is the cause of ctx, or [ErrRefused].
 func (c *Client) JoinShards(ctx context.Context, lock string) error {
 	_, err := readLockState(ctx, lock, "Shards", func() (response, error) {
 		return c.sendWithTimeout(ctx, requestTimeout, request{method: http.MethodGet, path: lockPath(lock)})

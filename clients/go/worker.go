@@ -117,9 +117,9 @@ func (w *worker) newResignRequest(body map[string]any) request {
 	return r
 }
 
-// pollWithRetry polls until the sidecar responds. It polls once more if no work is running yet, and a response that
-// grants a term took longer than the poll interval. Much of that term's validity is used up, so new work would lose the
-// lease almost immediately.
+// pollWithRetry polls until the sidecar responds. If a response grants a term but took longer than the poll interval,
+// much of its validity is used up, and new work would lose the lease almost immediately. In that case it polls once
+// more, unless work is already running.
 func (w *worker) pollWithRetry(ctx context.Context, mode string, timeout time.Duration, query string, running ...*term) (response, error) {
 	send := func() (response, error) { return w.pollOnce(ctx, timeout, query, running...) }
 	r, err := readLockState(ctx, w.lock, mode, send)

@@ -24,7 +24,7 @@ export function parseArguments<W>(call: string, known: OptionName[], rest: Argum
 
 /**
  * Validates and normalizes the options of the method named `call`. An option that is not in `known` only causes a
- * warning, because released versions ignored unknown options.
+ * warning, because earlier versions of this package ignored unknown options.
  */
 export function validateOptions(call: string, known: OptionName[], options: KeyOptions | undefined): KeyOptions {
   const isObject = typeof options === "object" && options !== null && !("aborted" in options);

@@ -4,7 +4,7 @@ import { createHash } from "node:crypto";
 import { HoldfastError } from "./errors.js";
 import type { Key } from "./types.js";
 
-/** The longest key that released sidecars accept, measured after percent-encoding. */
+/** The longest key that published sidecar versions accept, measured after percent-encoding. */
 const MAX_ESCAPED_KEY_BYTES = 256;
 
 /**
@@ -20,7 +20,7 @@ export function shardOf(key: Key, of: number): number {
 
 /**
  * Validates a key and returns the name to send to the sidecar: the key itself, or its hash if it exceeds the length
- * limit of released sidecars.
+ * limit of published sidecar versions.
  */
 export function keyName(key: Key): string {
   if (typeof key === "bigint" || Number.isSafeInteger(key)) return String(key);

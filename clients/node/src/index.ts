@@ -71,8 +71,14 @@ export class Holdfast {
    * The lock must have `holders: 1`. If it allows several holders, this releases the key without running the work, and
    * rejects with a `HoldfastError`.
    *
-   * The work can run again if a process crashes just after it, or if most Redis nodes restart without storage. If it
-   * must never run twice, record its completion in the same transaction as its results.
+   * Completion is recorded in Redis when the key is released. If that record is missing, the work can run again, as
+   * in these cases:
+   *
+   * - The process crashes or loses its lease before the release.
+   * - The sidecar does not save the release. The call then logs a warning, but does not reject.
+   * - A majority of the Redis nodes restart without persistent storage.
+   *
+   * If the work must never run twice, record its completion in the same transaction as its results.
    */
   async once(lock: string, key: Key, ...rest: [options: OnceOptions, work: Work<Lease, unknown>]): Promise<boolean> {
     const [options, work] = parseArguments("once", ["keepForMs", "signal"], rest);
@@ -93,9 +99,9 @@ export class Holdfast {
   }
 
   /**
-   * Registers this pod as a member of a lock of mode Shards, and resolves when the other pods can see it. Call it
-   * before the application reports Ready, so that a rollout can move the shards of an old pod directly to this one.
-   * Call `runShards` immediately afterwards.
+   * Registers this pod as a candidate for the shards of a lock of mode Shards, and resolves when the other pods can see
+   * it. Call it before the application reports Ready, so that a rollout can move the shards of an old pod directly to
+   * this one. Call `runShards` immediately afterwards.
    */
   async joinShards(lock: string, options?: Options): Promise<void> {
     await this.#sidecar.readLockState(lock, "Shards", validateOptions("joinShards", ["signal"], options).signal);

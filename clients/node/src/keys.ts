@@ -70,7 +70,7 @@ export class KeyCall {
   #startedAt = 0;
   /** Whether the call comes from work that holds another key. */
   #holdsOtherKey = false;
-  /** Whether the current request neither waits for a held key nor is repeated after a refusal. */
+  /** Whether the current request fails at once if the key is held, instead of waiting or being retried. */
   #isNonWaitingRequest = false;
   #requestId = "";
   #requestBody = {};
@@ -151,8 +151,9 @@ export class KeyCall {
     this.#holdsOtherKey = outer.length > 0;
     this.#isNonWaitingRequest = false;
     if (options.ifAvailable) return await this.#reserveKeysAndSend(options);
-    // Join the final-attempt queue now, although this call may never need it. That keeps the queue, and the refusal
-    // that it caches, alive while any call for these keys is running.
+    // A call that times out in a local queue makes one final, non-waiting attempt, through this queue. Join it now,
+    // although this call may never need it. That keeps the queue and its cached "key is held" response alive while any
+    // call for these keys is running.
     const finalQueue = this.#joinQueue("finalAttempt", JSON.stringify(this.#qualifiedKeyIds), MAX_CONCURRENT_CALLS_PER_KEY);
     try {
       return (await this.#waitInQueuesAndSend(options)) ?? (await this.#makeFinalAttemptAfterQueueTimeout(finalQueue, options));
@@ -161,7 +162,10 @@ export class KeyCall {
     }
   }
 
-  /** Joins this call's queue of one kind for one key. Callers that hold another key have their own queues, to avoid deadlocks. */
+  /**
+   * Joins the in-process queue for the given `QueueKind` and lock key. Calls from work that already holds another key
+   * use separate queues, to avoid deadlocks.
+   */
   #joinQueue(kind: QueueKind, id: string, initialPermits: number, maxPermits = initialPermits): KeyQueue {
     return this.#limiter.join(`${kind} ${String(this.#holdsOtherKey)} ${id}`, initialPermits, maxPermits, kind === "multiKey");
   }
@@ -220,7 +224,10 @@ export class KeyCall {
     return this.#startedAt + Math.max(waitMs, REQUEST_TIMEOUT_MS);
   }
 
-  /** Reserves the call's keys, and sends its requests. Records a refusal or a failure in `queue`, for later calls to share. */
+  /**
+   * Counts the call's keys toward the pod's key limit, and sends its acquire requests. If the key is held or the
+   * sidecar is unavailable, it records that in `queue`, for later calls to reuse.
+   */
   async #reserveKeysAndSend(options: KeyOptions, queue?: KeyQueue): Promise<Acquisition> {
     let hasReservation = false;
     try {
@@ -252,7 +259,7 @@ export class KeyCall {
     }
   }
 
-  /** Sends a non-waiting request. Returns undefined if it was refused and the call must send its waiting request. */
+  /** Sends a non-waiting request. Returns undefined if the key is held and a waiting request must follow. */
   async #tryAcquireWithoutWaiting(options: KeyOptions): Promise<Acquisition | undefined> {
     const isFinalAttempt = this.#isNonWaitingRequest;
     const queue = this.#joinQueue("probe", "", MAX_CALLS_IN_FLIGHT_BEFORE_PROBING);
@@ -278,15 +285,16 @@ export class KeyCall {
     } catch (error) {
       if (this.#lastResponse.status !== 400) throw error;
     }
-    // The sidecar is too old for "overdue". Do not remember that, because it may be upgraded at any time.
+    // The sidecar is too old for waitFor "overdue", which waits only if the holder's lease has expired. Fall back for
+    // this call only, because the sidecar may be upgraded at any time.
     for (const begun = now(); ; await new Sleeper().sleep(Math.random() * RETRY_DELAY_MS, options.signal)) {
       try {
         return await this.#acquireWithRetries(options, { wait: "0ms" });
       } catch (error) {
         if (!isKeyHeldRefusal(error, options) || this.#lastResponse.keptForMs) throw error;
         if (this.#lastResponse.holder) break;
-        // A refusal that names no holder means that competing callers each got a minority of the Redis nodes. Retry, or
-        // else all competing callers could give up on a free key.
+        // A "key is held" response (409) that names no holder means that competing callers each got a minority of the
+        // Redis nodes. Retry, or else all competing callers could give up on a free key.
         if (now() - begun >= REQUEST_TIMEOUT_MS) throw error;
       }
     }
@@ -312,8 +320,8 @@ export class KeyCall {
       else this.#lastResponse = await this.#sendNewRequest(waitMs, signal, waitFields);
       const response = this.#lastResponse;
       const elapsed = now() - this.#startedAt;
-      // After a lost response, a refusal normally leads to a new request. With ifAvailable it is final, because a new
-      // request could get the key when its holder releases it, and that call must not wait for a release.
+      // After a lost response, a 409 (key is held) normally leads to a new request. With ifAvailable it is final,
+      // because a new request could get the key when its holder releases it, and that call must not wait for a release.
       const isRefusalFinal = (!isResponseMissing || (waitFields && "holder" in response)) && (this.#isNonWaitingRequest || elapsed >= waitMs);
       isResponseMissing = response.status === 0;
       if (response.leaseId) {

@@ -24,7 +24,10 @@ const MAX_PENDING_CANCELLATIONS = 4;
 /** A longer wait is split into several sleeps, because `setTimeout` fires at once if its delay overflows. */
 const MAX_SINGLE_TIMER_DELAY_MS = 3_600_000;
 
-/** The refusal or failure of a call, which later calls in its queue may share. */
+/**
+ * The error of an acquire call that found the key held or the sidecar unavailable. Later calls in the same queue may
+ * reuse it instead of sending a request.
+ */
 export interface FailedOutcome {
   readonly error: unknown;
   readonly response: Response;
@@ -40,7 +43,11 @@ async function waitUntilDequeued(waiters: Set<Sleeper> | Map<Sleeper, number>, s
   return !waiters.delete(sleeper);
 }
 
-/** A FIFO semaphore for the calls of one kind for one key. Only calls with a permit go to the sidecar. */
+/**
+ * A FIFO semaphore that limits how many acquire calls this process sends to the sidecar at once. Each lock key has a
+ * separate queue for each `QueueKind`, such as calls with `waitMs` or multi-key calls. The exception is "probe", whose
+ * single queue serves all keys.
+ */
 export class KeyQueue {
   callCount = 0;
   borrowedSharedPermits = 0;
@@ -119,15 +126,16 @@ export class CallLimiter {
   }
 
   /**
-   * Waits until the call's keys fit into the pod's limit. A call with priority goes first, and may use the keys that
-   * are set aside for such calls. Call `freeKeys` afterwards, unless this rejects.
+   * Waits until the call's keys fit into the pod's limit. `hasPriority` is for nested calls and calls with
+   * `ifAvailable`, which go first and may use `KEYS_RESERVED_FOR_PRIORITY_CALLS`. Call `freeKeys` afterwards, unless
+   * this rejects.
    */
   async reserveKeys(keys: number, hasPriority: boolean, deadline: number, signal?: AbortSignal): Promise<void> {
     this.#heldRequestedOrWaitingKeyCount += keys;
     if (!hasPriority && this.#heldOrRequestedKeyCount + keys > MAX_HELD_OR_REQUESTED_KEYS_PER_POD - KEYS_RESERVED_FOR_PRIORITY_CALLS &&
       this.#heldRequestedOrWaitingKeyCount <= MAX_HELD_OR_REQUESTED_KEYS_PER_POD) {
-      // A regular call may also use the keys that are set aside for priority calls. It must first wait briefly, and the
-      // keys of all calls must then still fit into the pod's limit.
+      // The call only fits by using the part of the pod's key limit that is kept for ifAvailable and nested calls.
+      // Allow that if, after a short delay, the keys of all running and waiting calls still fit into the pod's limit.
       await new Sleeper().sleep(RETRY_DELAY_MS, signal);
       hasPriority = this.#heldRequestedOrWaitingKeyCount <= MAX_HELD_OR_REQUESTED_KEYS_PER_POD;
     }

@@ -1,7 +1,7 @@
 /** A key within a lock. For locking, an integer and its decimal string are the same key. */
 export type Key = string | number | bigint;
 
-/** Represents this process's hold on a key or on a Leader lock. Its members still work after destructuring. */
+/** Represents this process's hold on a key or on a Leader lock. Its functions still work after destructuring. */
 export interface Lease {
   /**
    * A number that is greater than the token of every earlier holder. Send it with each write, so that the protected
@@ -64,8 +64,8 @@ export interface KeyOptions extends Options {
    * applies only to a single key, and cannot be combined with `waitMs`. With an older sidecar, the error may take up to
    * a third of a lease.
    *
-   * A crashed holder counts as holding the key until its lease expires. A call after that waits for up to one lease
-   * plus the lock's `lockDelay`, and gets the key.
+   * A crashed holder counts as holding the key until its lease expires. A call made after that expiry waits for up to
+   * one lease plus the lock's `lockDelay`, and gets the key.
    */
   ifAvailable?: boolean | undefined;
   /**

@@ -92,7 +92,7 @@ func run(arguments []string, abort func(int, error)) (int, error) {
 	case o.ready:
 		return probeReadiness(o)
 	}
-	// Resolve the command before waiting for the lock, so that a standby reports a wrong one immediately.
+	// Resolve the command before waiting for the lock, so that a standby pod reports a missing executable immediately.
 	path, err := exec.LookPath(o.command[0])
 	switch {
 	case errors.Is(err, exec.ErrNotFound) || errors.Is(err, fs.ErrNotExist):

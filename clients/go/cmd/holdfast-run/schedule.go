@@ -28,9 +28,9 @@ func newStopSchedule(grace time.Duration) stopSchedule {
 }
 
 // minValidityToStart returns the validity that the lease needs before the program may start. Between two renewals, the
-// validity falls to about 62% of its peak. That remainder must still cover the grace period and killMarginBeforeExpiry,
-// or the program would get SIGTERM although renewals succeed. The result is capped, because a sidecar never grants more
-// than ten seconds of validity, however long the lease is.
+// validity falls to about 62% of its peak. That remainder must still cover grace (the --grace time from SIGTERM to
+// SIGKILL) and killMarginBeforeExpiry, or the program would get SIGTERM although renewals succeed. The result is
+// capped, because a sidecar never grants more than ten seconds of validity, however long the lease is.
 func minValidityToStart(grace time.Duration) time.Duration {
 	return min((grace+killMarginBeforeExpiry+400*time.Millisecond)*100/62, 9700*time.Millisecond)
 }
@@ -57,7 +57,7 @@ func (s *stopSchedule) onPodTermination() {
 }
 
 // onProgramExit records that the main process has exited. Unless the program is already stopping, its remaining
-// descendants get SIGKILL after the grace period.
+// descendants get SIGKILL after the duration of the --grace flag.
 func (s *stopSchedule) onProgramExit(now time.Duration) {
 	if !s.isStopping {
 		s.isStopping, s.killAt = true, now+s.grace

@@ -142,8 +142,9 @@ type runResult struct {
 	wasKilled        bool
 }
 
-// acquireAndRun acquires the lock, runs the program once, and releases the lock. The result is nil if the program did
-// not start, except that it is a success if another pod has already completed a --keep-for job.
+// acquireAndRun acquires the lock, runs the program once, and releases the lock. If another pod has already completed
+// this --keep-for job, it returns a successful result without running the program. In every other case in which the
+// program does not start, the result is nil.
 func (s *supervisor) acquireAndRun(ctx context.Context) (r *runResult, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()

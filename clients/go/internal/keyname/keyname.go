@@ -7,10 +7,10 @@ import (
 	"fmt"
 )
 
-// maxEscapedKeyBytes is the longest key that released sidecars accept, measured after percent-encoding.
+// maxEscapedKeyBytes is the longest key that published sidecar versions accept, measured after percent-encoding.
 const maxEscapedKeyBytes = 256
 
-// Of returns the key itself, or its SHA-256 hash if the key exceeds the length limit of released sidecars.
+// Of returns the key itself, or its SHA-256 hash if the key exceeds the length limit of published sidecar versions.
 func Of(key string) string {
 	escapedLength := len(key)
 	for _, b := range []byte(key) {

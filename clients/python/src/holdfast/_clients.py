@@ -45,8 +45,8 @@ class Client:
 
         With ``blocking=False``, which cannot be combined with ``wait``, it raises ``HeldError`` immediately if another
         caller holds the key, instead of waiting for its release. With an older sidecar, the error may take up to a
-        third of a lease. A crashed holder counts as holding the key until its lease expires. A call after that waits
-        for up to one lease plus the lock's ``lockDelay``, and gets the key.
+        third of a lease. A crashed holder counts as holding the key until its lease expires. A call made after that
+        expiry waits for up to one lease plus the lock's ``lockDelay``, and gets the key.
 
         With ``keep_for``, from one second to 24 hours, the key stays unavailable to all callers for that long after the
         block has succeeded. The time counts from the release, so see ``once`` before you use it for a scheduled job.
@@ -86,8 +86,14 @@ class Client:
         The lock must have ``holders: 1``. If it allows several holders, this releases the key without running the work,
         and raises ``HoldfastError``.
 
-        The work can run again if a process crashes just after it, or if most Redis nodes restart without storage. If it
-        must never run twice, record its completion in the same transaction as its results.
+        Completion is recorded in Redis when the key is released. If that record is missing, the work can run again, as
+        in these cases:
+
+        - The process crashes or loses its lease before the release.
+        - The sidecar does not save the release. The call then logs a warning, but does not raise.
+        - A majority of the Redis nodes restart without persistent storage.
+
+        If the work must never run twice, record its completion in the same transaction as its results.
         """
         work, name = require_synchronous_function(work), key_name(key)
         with KeyCall(self._sidecar, lock, name, 0, keep_for) as call:
@@ -120,7 +126,7 @@ class Client:
                     return work(lease_of(term, lock))
 
     def join_shards(self, lock: str) -> None:
-        """Registers this pod as a member of a lock of mode Shards, and returns when the other pods can see it.
+        """Registers this pod as a candidate for the shards of a Shards lock, and returns when other pods can see it.
 
         Call it before the application reports Ready, so that a rollout can move the shards of an old pod directly to
         this one. Call ``run_shards`` next.
@@ -219,7 +225,7 @@ class AsyncClient:
                             return await work(lease_of(term, lock))
 
     async def join_shards(self, lock: str) -> None:
-        """Registers this pod as a member of a lock of mode Shards, as ``Client.join_shards`` does."""
+        """Registers this pod as a candidate for the shards of a Shards lock, as ``Client.join_shards`` does."""
         await self._sidecar.read_lock_state(lock, "Shards")
 
     async def run_shards(self, lock: str, work: Callable[[Shard], Awaitable[object]]) -> NoReturn:

@@ -13,7 +13,7 @@ from typing import SupportsIndex
 
 from ._errors import HoldfastError
 
-# The longest key that released sidecars accept, measured after percent-encoding.
+# The longest key that published sidecar versions accept, measured after percent-encoding.
 _MAX_ESCAPED_KEY_BYTES = 256
 _UNESCAPED_BYTES = bytes(byte for byte in range(0x21, 0x7F) if byte not in b"%#")
 _VALID_KEY_PATTERN = re.compile("[^\ud800-\udfff]+")
@@ -49,7 +49,7 @@ def _key_to_str(key: Key) -> str:
 def key_name(key: Key) -> str:
     """Validates a key and returns the name to send to the sidecar.
 
-    That is the key itself, or its hash if it exceeds the length limit of released sidecars.
+    That is the key itself, or its hash if it exceeds the length limit of published sidecar versions.
     """
     if not _VALID_KEY_PATTERN.fullmatch(key := _key_to_str(key)):
         raise HoldfastError(f"the key is {key!r}; use a str of whole Unicode characters that is not empty")

@@ -1,7 +1,8 @@
 """Finds the calls that other threads are running, on free-threaded Python (without the GIL).
 
 There, reading another thread's frames as ``_stacks`` does can crash the interpreter. This module searches the heap for
-the work items of thread pools instead, which is safe because the garbage collector pauses all threads meanwhile.
+the work items of thread pools instead, which cannot crash it because the garbage collector pauses all threads
+meanwhile.
 """
 
 import asyncio

@@ -78,7 +78,7 @@ class KeyCall:
         return self
 
     def __exit__(self, *_: object) -> None:
-        """Releases the keys if the blocking client has not done so.
+        """Releases the keys if an exception made the blocking ``Client`` skip its normal release.
 
         That happens if a signal handler raises just before the block begins, or as its release begins.
         """
@@ -144,8 +144,9 @@ class KeyCall:
 
     async def _acquire_through_queues(self) -> Term:
         """Takes the call through the queues of its keys, and still tries once if it times out there."""
-        # Get the final-attempt queue now, although the call may never need it. A queue exists only while a call refers
-        # to it, and this keeps its last refusal available while any call for these keys is in progress.
+        # A call that times out in a local queue makes one final, non-waiting attempt, through this queue. Get it now,
+        # although this call may never need it. The reference keeps the queue and its cached "key is held" response
+        # alive while any call for these keys is in progress.
         final_queue = self._key_queue("final_attempt", tuple(self._qualified_key_ids), _MAX_CONCURRENT_CALLS_PER_KEY)
         self._watches_holder, self._is_non_waiting_request = (
             not self._wait and "keys" not in self._body_without_wait,
@@ -154,7 +155,10 @@ class KeyCall:
         return await self._wait_in_queues_and_send() or await self._try_once_after_queue_timeout(final_queue)
 
     def _key_queue(self, kind: _QueueKind, key: object, initial_permits: int, max_permits: int = 0) -> KeyQueue:
-        """Returns this call's queue of one kind for one key. Callers that hold another key have their own queues."""
+        """Returns the in-process queue for the given ``_QueueKind`` and lock key.
+
+        Calls from work that already holds another key use separate queues, to avoid deadlocks.
+        """
         return self._limiter.queue((kind, self._holds_other_key, key), initial_permits, max_permits or initial_permits)
 
     async def _wait_in_queues_and_send(self) -> Term | None:
@@ -174,8 +178,8 @@ class KeyCall:
             if not self._watches_holder:
                 return await self._reserve_and_send()
             # A call without a wait has no deadline in the queue. Instead it uses the results of the calls ahead of it.
-            # A refusal since this call began shows that the holder is alive. A failure after this call's retry deadline
-            # shows that the sidecar has been unavailable for too long.
+            # A "key is held" response since this call began shows that the holder is alive. A failure after this call's
+            # retry deadline shows that the sidecar has been unavailable for too long.
             refusal, failure = queues[0].last_refusal, queues[0].last_failure
             if refusal and refusal.ended_at >= self._started_at:
                 return None
@@ -207,7 +211,10 @@ class KeyCall:
         return self._started_at + max(self._wait, REQUEST_TIMEOUT)
 
     async def _reserve_and_send(self, queue: KeyQueue | None = None) -> Term:
-        """Reserves the call's keys, and sends its requests. Records a refusal or a failure in the given queue."""
+        """Counts the call's keys toward the pod's key limit, and sends its acquire requests.
+
+        If the key is held or the sidecar is unavailable, it records that in ``queue``, for later calls to reuse.
+        """
         try:
             await self._limiter.reserve_keys(
                 self._waiter, self._retry_deadline(), has_priority=self._holds_other_key or not self._blocking
@@ -237,7 +244,7 @@ class KeyCall:
             self._limiter.calls_in_flight.discard(self._waiter)
 
     async def _send_non_waiting_probe(self) -> Term | None:
-        """Sends a non-waiting request. Returns None if it was refused and the call must send its waiting request."""
+        """Sends a non-waiting request. Returns None if the key is held and a waiting request must follow."""
         queue, is_final_attempt = (
             self._key_queue("probe", "", _MAX_CALLS_IN_FLIGHT_WITHOUT_PROBE),
             self._is_non_waiting_request,
@@ -265,8 +272,8 @@ class KeyCall:
         except HoldfastError:
             if self._last_response.status != 400:
                 raise
-        # The sidecar is too old to support waitFor "overdue". Do not remember that, because it may be upgraded at any
-        # time.
+        # The sidecar is too old for waitFor "overdue", which waits only if the holder's lease has expired. Fall back
+        # for this call only, because the sidecar may be upgraded at any time.
         begun = now()
         while True:
             try:
@@ -276,8 +283,8 @@ class KeyCall:
                     break
                 if refusal.body.get("keptForMs") or now() - begun >= REQUEST_TIMEOUT:
                     raise
-            # A refusal that names no holder means that competing callers each got only a minority of the Redis nodes.
-            # Retry, or else all of them could give up on a free key.
+            # A "key is held" response (409) that names no holder means that competing callers each got only a minority
+            # of the Redis nodes. Retry, or else all of them could give up on a free key.
             await self._sidecar.sleep(_random.uniform(0, RETRY_DELAY))
         term = await self._acquire_with_retries({"waitFor": "vanished"})
         if now() < refusal.sent_at + refusal.body["retryAfterMs"] / 1000:
@@ -314,8 +321,9 @@ class KeyCall:
                 await term.release()
                 expired_grants += 1
             elif response.status == 409:
-                # After a lost response, a refusal normally leads to a new request. With blocking=False it is final,
-                # because a new request could get the key when its holder releases it, which such a call must never do.
+                # After a lost response, a 409 (key is held) normally leads to a new request. With blocking=False it is
+                # final, because a new request could get the key when its holder releases it, which such a call must
+                # never do.
                 is_final = not earlier or (wait_fields and "holder" in response.body)
                 if is_final and (self._is_non_waiting_request or elapsed >= self._wait):
                     raise HeldError(response.body.get("detail"))

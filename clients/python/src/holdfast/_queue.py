@@ -27,11 +27,12 @@ from ._runtime import AsyncioRuntime, sleep_or_wake
 from ._sidecar import REQUEST_TIMEOUT, RETRY_DELAY, Response, Sidecar
 
 _MAX_KEYS_PER_POD = 1000  # The sidecar's limit on the keys that a pod holds or requests at once.
-# The part of the pod's keys kept for non-blocking calls and for callers that hold a key.
+# The sidecar limits how many keys a pod holds or requests at once. This much of that limit is kept for calls with
+# blocking=False and for callers that already hold another key.
 _KEYS_RESERVED_FOR_PRIORITY_CALLS = 100
 _MAX_SHARED_PERMITS = 256  # The pool of extra permits from which all key queues grow.
-# The part of the shared permits that only multi-key calls may use, so that they seldom queue behind a call that waits
-# for some other key.
+# Busy key queues borrow extra permits from a pool of _MAX_SHARED_PERMITS. This many of them are kept for multi-key
+# calls, so that such calls seldom queue behind a call that waits for some other key.
 _SHARED_PERMITS_RESERVED_FOR_MULTI_KEY_CALLS = 64
 # With this many cancel requests in flight, new calls wait, except those with priority, such as non-blocking ones.
 _MAX_PENDING_CANCELLATIONS = 4
@@ -39,7 +40,10 @@ _random = random.SystemRandom()
 
 
 class FailedOutcome(NamedTuple):
-    """The refusal or failure of a call. Later calls in its queue may reuse it instead of sending a request."""
+    """The result of an acquire call that found the key held or the sidecar unavailable.
+
+    Later calls in the same queue may reuse it instead of sending a request.
+    """
 
     detail: str
     response: Response
@@ -89,7 +93,11 @@ def _first_waiters(waiters: OrderedWaiters, count: int) -> list[Waiter]:
 
 
 class KeyQueue:
-    """A FIFO queue of the calls of one kind for one key. The first few hold its permits, and may go to the sidecar."""
+    """A FIFO semaphore that limits how many acquire calls this process sends to the sidecar at once.
+
+    Each lock key has a separate queue for each ``_QueueKind``, such as calls with a wait or multi-key calls. The
+    exception is "probe", whose single queue serves all keys.
+    """
 
     def __init__(self, initial_permits: int, max_permits: int, borrowed_by_queue: "dict[KeyQueue, int]") -> None:
         self.last_refusal: FailedOutcome | None = None
@@ -149,8 +157,8 @@ class CallLimiter:
     async def reserve_keys(self, waiter: Waiter, deadline: float, *, has_priority: bool) -> None:
         """Waits until the call's keys fit into the pod's limit. Call ``free_keys`` in any case.
 
-        A call with priority goes first, and may use the keys that are set aside for such calls. Raises
-        ``UnavailableError`` at the deadline.
+        ``has_priority`` is for nested and non-blocking calls, which go first and may use
+        ``_KEYS_RESERVED_FOR_PRIORITY_CALLS``. Raises ``UnavailableError`` at the deadline.
         """
         self._keys_in_use_or_waiting[waiter] = waiter.key_count
         if (
@@ -163,8 +171,9 @@ class CallLimiter:
                 and not self._fits_pod_key_limit(waiter, has_priority=False)
                 and self._all_calls_fit_pod_key_limit()
             ):
-                # The call needs some of the keys that are set aside for priority calls. Let it use them if, after a
-                # short delay, the keys of all running and waiting calls still fit into the pod's limit.
+                # The call only fits by using the part of the pod's key limit that is kept for non-blocking and nested
+                # calls. Allow that if, after a short delay, the keys of all running and waiting calls still fit into
+                # the pod's limit.
                 await waiter.wait(lambda: False, now() + RETRY_DELAY)
                 has_priority = self._all_calls_fit_pod_key_limit()
             waiting = self._priority_waiters if has_priority else self._regular_waiters

@@ -2,7 +2,8 @@
 
 No public API leads from a cancelled ``await`` to the thread that is still running its call. Only this module and
 ``_heap`` depend on the internals of concurrent.futures, asyncio, AnyIO and asgiref. If those change, a call appears
-without its context or as unreadable. Its owner then counts as unknown, which is safe because it only delays a release.
+without its context or as unreadable. The client then assumes that the call may belong to the lock's work, which at
+worst delays the lock's release.
 """
 
 import asyncio
@@ -30,7 +31,8 @@ class ThreadCall(NamedTuple):
 
     contexts: list[Context]  # The contextvars contexts in which the call runs. Empty for run_in_executor.
     futures: list[Future]  # The asyncio futures that will receive the call's result.
-    # Whether the thread belongs to a pool, but the future of its call could not be found, so its owner is unknown.
+    # Whether the thread belongs to a pool, but the future of its call could not be found. The call may then belong to
+    # any lock's work.
     is_unreadable: bool
 
 

@@ -16,9 +16,9 @@ from ._validity import Validity
 RENEWALS_PER_LEASE = 3
 POLLS_PER_LEASE = 10  # The fallback for older sidecars, whose responses have no pollAfterMs.
 _HANDING_OVER_REASON = "this pod is handing over"
-# How many seconds renewals continue after the work has ended, while a thread is running that may or may not belong to
-# the work. The delay lets a cancellation reach the thread's await, which takes several event loop iterations. Only then
-# can the thread be attributed to the work.
+# How many seconds the lease is still renewed after the work was interrupted, while it is unknown whether a busy thread
+# belongs to that work. A thread is only recognized as left over from the work once the asyncio cancellation has reached
+# the await of the thread's call, which takes several event loop iterations.
 _CANCELLATION_GRACE_PERIOD = 0.1
 # How many seconds work may keep running after its validity has expired before a warning is logged. After a process
 # pause, the lease has already expired when the work first has a chance to notice.

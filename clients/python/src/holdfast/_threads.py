@@ -34,7 +34,7 @@ class LeftoverWork(enum.IntEnum):
 
 
 class WorkThreadTracker:
-    """Tracks which threads belong to the work of one term."""
+    """Tracks which threads run calls for one ``with`` block, so that its lock is not released while they run."""
 
     def __init__(self) -> None:
         self.to_thread_call_thread_ids: set[int] = set()  # IDs of the threads that are running a Lease.to_thread call.

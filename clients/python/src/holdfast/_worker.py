@@ -127,8 +127,8 @@ class Worker:
     ) -> Response:
         """Polls until the sidecar responds.
 
-        It polls once more if no work is running yet, and a response that grants a term took longer than the poll
-        interval. Much of that term's validity is used up, so new work would lose the lease almost immediately.
+        If a response grants a term but took longer than the poll interval, much of its validity is used up, and new
+        work would lose the lease almost immediately. In that case it polls once more, unless work is already running.
         """
         send = functools.partial(self.poll_once, running, suffix, wait, is_long_running=True)
         response = await self.sidecar.read_lock_state(self.lock, mode, send)
