@@ -62,12 +62,15 @@ final class AutoCpuRequest {
     }
 
     /**
-     * Adds the environment variable that marks a new sidecar's CPU request as automatic, so that a reinvocation may
-     * raise it.
+     * Adds the environment variable that marks a new sidecar's CPU request as automatic, so that a reinvocation of the
+     * webhook may raise that request. The variable is omitted in two cases:
      *
-     * <p>The variable is omitted if an annotation sets the request, or if the user has set a pod-level request. If the
-     * sidecar used up the rest of that request, a reinvocation would mistake it for one that the API server defaulted,
-     * and would raise it.
+     * <ul>
+     *   <li>An annotation sets the sidecar's request.
+     *   <li>The user has set a pod-level CPU request. If the containers' requests, including the sidecar's, added up to
+     *       exactly that amount, a reinvocation would mistake the pod-level request for a default of the API server and
+     *       raise it.
+     * </ul>
      */
     static Container withEnvVarMarkingCpuRequestAsAutomatic(Pod pod, Container sidecar) {
         return CPU.requestIn(sidecar.getResources())

@@ -320,8 +320,9 @@ final class PodInjector {
         }
 
         /**
-         * Appends the missing image pull Secrets. This does not hide those of the ServiceAccount, which the API server
-         * has already copied into a pod that has none of its own.
+         * Appends the sidecar's image pull Secrets that the pod does not list yet. A pod inherits its ServiceAccount's
+         * pull Secrets only if it has none of its own, but the API server has already copied them before it calls the
+         * webhook, so they are not lost.
          */
         private void addPullSecrets(List<String> names) {
             List<LocalObjectReference> present = pod.getImagePullSecrets();

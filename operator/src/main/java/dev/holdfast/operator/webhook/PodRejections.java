@@ -23,9 +23,9 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The checks and error messages with which the webhook rejects pods. Pods without the {@code holdfast.dev/inject} label
- * never reach the webhook. The chart's admission policy {@code holdfast-pod-mistakes} rejects those that should have
- * it.
+ * The checks and error messages with which the webhook rejects pods. A pod without the {@code holdfast.dev/inject}
+ * label never reaches the webhook. If such a pod needs the label, the chart's admission policy {@code
+ * holdfast-pod-mistakes} rejects it instead.
  */
 final class PodRejections {
     private static final String OPT_OUT_HINT =

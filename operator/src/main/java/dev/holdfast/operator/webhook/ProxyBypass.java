@@ -34,8 +34,8 @@ final class ProxyBypass {
     private static final int MAX_ENV_SOURCE_READS_PER_POD = 16;
 
     /**
-     * Classifies the value of a proxy variable such as {@code HTTP_PROXY}, or of a {@code NO_PROXY} list. Only a list
-     * is expected to be {@code EXCLUDES_LOOPBACK}.
+     * The classification of the value of a proxy variable such as {@code HTTP_PROXY} or {@code NO_PROXY}. {@code
+     * EXCLUDES_LOOPBACK} is meaningful only for the exclusion lists {@code NO_PROXY} and {@code no_proxy}.
      */
     private enum ValueKind {
         EMPTY,

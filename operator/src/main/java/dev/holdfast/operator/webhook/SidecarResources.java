@@ -179,9 +179,9 @@ final class SidecarResources {
     }
 
     /**
-     * Returns a limit for the sidecar if a LimitRange requires one. If the LimitRange has a maximum ratio of limit to
-     * request, the result may be below its default limit. A generous limit would force every sidecar to request far
-     * more than it uses.
+     * Returns a limit for the sidecar if a LimitRange requires one, and otherwise empty. If the LimitRange has a {@code
+     * maxLimitRequestRatio}, the result may be lower than the LimitRange's default limit. Under that ratio, a high
+     * limit would force every sidecar to request far more than it uses.
      */
     private Optional<Long> limitRequiredByLimitRange(long request) {
         if (limitRangeConstraints.defaultLimit().isEmpty()

@@ -33,9 +33,9 @@ import java.util.stream.Collectors;
 final class SidecarVolumes {
     private static final long TOKEN_EXPIRATION_SECONDS = 3600;
     /**
-     * The files are world-readable, because root owns them and the sidecar may run as any user. The kubelet restricts
-     * only the token: to the user if all containers run as the same one, and to the group if the pod has an
-     * {@code fsGroup}.
+     * The mode of the projected files. They are world-readable, because root owns them and the sidecar may run as any
+     * user. The kubelet itself tightens the mode of the service account token: only the containers' user can read it if
+     * they all run as the same user, and only the pod's {@code fsGroup} if there is one.
      */
     private static final int FILE_MODE = 0444;
 

@@ -62,9 +62,11 @@ final class StopOnLoss {
     }
 
     /**
-     * Builds the liveness probe. It sets every field that the API server would default, so that the webhook recognizes
-     * its own probe when it is reinvoked. It sets no probe-level grace period, because the kubelet would ignore that
-     * and use the pod's when it stops the last container of a pod that never restarts.
+     * Builds the liveness probe for the application's containers. It sets every field that the API server would
+     * default, so that the webhook recognizes its own probe when it is reinvoked.
+     *
+     * <p>It does not set the probe's {@code terminationGracePeriodSeconds}, because the kubelet does not always honor
+     * it. When the kubelet stops the last container of a pod that never restarts, it uses the pod's value instead.
      */
     private static Probe buildLivenessProbe(SidecarPorts ports) {
         return new ProbeBuilder()

@@ -88,8 +88,9 @@ final class WaitContainer {
     }
 
     /**
-     * Builds the volume that gates container creation. It has no content, because the application can edit the
-     * annotation that selects the mounted subpath.
+     * Builds the volume whose mounts keep the kubelet from creating containers while the {@code holdfast.dev/may-start}
+     * annotation is empty. The annotation's value is the mounted subpath, and the application can edit it. The volume
+     * is therefore empty, so that no subpath exposes a file.
      */
     static Volume startGateVolume() {
         return new VolumeBuilder()
