@@ -111,12 +111,13 @@ final class ClaimTracker {
             Duration leaseDuration, int slotCount, Set<ReportedClaim> claims, Map<String, PodReport> reportsByPod) {}
 
     /**
-     * Creates the state for one lock, continuing from what the operator's previous leader recorded.
+     * Creates the tracker for one lock, continuing from what the operator's previous leader recorded.
      *
-     * @param unreportedHolders the pods that the status lists as not reporting, so that they stay listed after a change
-     *     of the operator's leader
-     * @param routedHolders those of these pods that get traffic. They keep it for one lease duration, which gives this replica
-     *     time to see them renew their leases on Redis
+     * @param unreportedHolders the pods that, according to the lock's status, hold a lease without reporting it.
+     *     Passing them keeps them in the status after a change of the operator's leader
+     * @param routedHolders the subset of {@code unreportedHolders} that currently gets the lock's traffic. These pods
+     *     count as having just renewed their leases, so they keep the traffic until this replica has had time to see a
+     *     real renewal on Redis
      */
     ClaimTracker(NodeSetInUse nodeSet, Set<String> unreportedHolders, Set<String> routedHolders, long now) {
         this.nodeSet = nodeSet;

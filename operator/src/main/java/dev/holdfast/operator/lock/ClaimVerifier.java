@@ -115,10 +115,14 @@ final class ClaimVerifier extends SimpleInboundEventSource<DistributedLock> {
     }
 
     /**
-     * Applies the results of earlier checks against Redis, which the operator's leader has recorded in the lock's
-     * status and the pods' labels. A lease is dropped if the history says that Redis showed its end. A pod counts as a
-     * holder if the status lists it as not reporting and it has the holder label, because it got that label when Redis
-     * showed it as the holder.
+     * Corrects the pods' reports with the results of earlier checks against Redis, without reading Redis. The
+     * operator's leader has recorded those results in the lock's status and the pods' labels:
+     *
+     * <ul>
+     *   <li>A reported lease is dropped if the lock's history says that Redis showed its end.
+     *   <li>A pod that reports no lease counts as a holder if the status lists it under {@code PodNotReporting} and it
+     *       has the holder label. The pod got that label when Redis showed it as the holder.
+     * </ul>
      */
     static LockHolders applyRedisCheckResultsFromStatus(DistributedLock lock, LockHolders pods) {
         Set<String> routed = new HashSet<>(DegradedCondition.podsThatStatusListsAsNotReporting(lock));
@@ -210,9 +214,10 @@ final class ClaimVerifier extends SimpleInboundEventSource<DistributedLock> {
     }
 
     /**
-     * Whether a read of this node set can have a quorum. An external Redis server counts towards the quorum only if the
-     * other servers also record it as a member of the set. The node set's reconciler checks that, so this method relies
-     * on the node set's status.
+     * Whether a read of this node set can reach a quorum. Always true for Redis nodes that the operator manages. For
+     * external Redis servers, a majority must count as {@code voting} in the node set's status. The status is needed
+     * because a server votes only if the other servers also record it as belonging to the set, and the node set's
+     * reconciler checks that.
      */
     private static boolean mayHaveQuorum(RedisNodeSet set) {
         return set.getSpec().external() == null

@@ -174,10 +174,15 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
     }
 
     /**
-     * Runs only the part of a reconciliation that points the Service and the labels at the holders. A lock without a
-     * holder keeps its last endpoint. A full reconciliation removes that after a short wait for the next holder, but
-     * this method writes no status and so cannot time the wait. It does not read Redis either, so a pod that got its
-     * traffic because Redis showed it as the holder keeps that traffic.
+     * Runs only the part of a reconciliation that points the lock's Service and holder label at the holders. It differs
+     * from a full reconciliation in two ways:
+     *
+     * <ul>
+     *   <li>It writes no status, and so cannot time the short wait for the next holder. A lock without a holder
+     *       therefore keeps its last endpoint.
+     *   <li>It does not read Redis. A pod that gets traffic only because Redis once showed it as the holder therefore
+     *       keeps that traffic.
+     * </ul>
      */
     void syncEndpoints(DistributedLock lock, Context<DistributedLock> context) {
         LockHolders holders = ClaimVerifier.applyRedisCheckResultsFromStatus(

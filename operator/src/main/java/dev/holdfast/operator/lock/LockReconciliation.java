@@ -431,9 +431,10 @@ final class LockReconciliation {
     }
 
     /**
-     * Returns the not-ready reason and message for the status when the API server has rejected some of the lock's
-     * objects. If the lock is changing its node set or mode, that reason is kept, because another operator replica
-     * needs it in the status to continue the migration.
+     * Returns the reason and message for the lock's {@code Ready} condition when the API server has rejected some of
+     * the lock's objects. The condition reason is {@code ObjectRefused}, unless the lock is migrating to another node
+     * set or mode. In that case the migration's reason is kept, because another operator replica reads it from the
+     * status to continue the migration.
      */
     private NodeSetResolution withApplyErrors(NodeSetResolution nodes) {
         String refusals = errors.joinedMessages(

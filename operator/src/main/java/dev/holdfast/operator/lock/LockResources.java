@@ -291,9 +291,9 @@ final class LockResources {
     }
 
     /**
-     * Whether this is the lock's RoleBinding for sidecars. The name that early versions used, {@code
-     * holdfast-lock-<name>}, matches too. Such a binding is then deleted, so that service accounts do not keep a
-     * permission that they no longer need.
+     * Whether this is the lock's RoleBinding for sidecars, under its current name or under the legacy name {@code
+     * holdfast-lock-<name>}. Matching the legacy name makes the operator delete that old binding, so that service
+     * accounts do not keep a permission that they no longer need.
      */
     static boolean isSidecarBinding(DistributedLock lock, RoleBinding binding) {
         String name = lock.getMetadata().getName();

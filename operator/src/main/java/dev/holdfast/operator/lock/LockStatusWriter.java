@@ -238,8 +238,8 @@ final class LockStatusWriter {
     }
 
     /**
-     * The holders in a status. Falls back on {@code holder}, because older operator versions wrote only one of the two
-     * fields.
+     * Returns {@code status.holders}, or the single {@code status.holder} if that list is absent. Older operator
+     * versions wrote only one of these two fields.
      */
     static List<Holder> holders(DistributedLockStatus status) {
         if (status.holders() != null) {

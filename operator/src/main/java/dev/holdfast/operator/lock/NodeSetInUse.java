@@ -82,9 +82,9 @@ record NodeSetInUse(ResourceID nodeSetId, String uid, Optional<String> clusterNa
     }
 
     /**
-     * Whether the lock's running pods use this node set: the webhook assigned it to at least one of them, and none may
-     * be using another set or an earlier set of the same name. This identifies the set when the pods' configuration was
-     * deleted together with an earlier lock.
+     * Whether the lock's running pods use this node set: the webhook assigned it to at least one of them, and no pod
+     * may be using another set or an earlier set of the same name. This is the fallback for finding the node set if the
+     * lock was deleted and created again, so that the Secret that configured the running pods is gone.
      */
     private static boolean isUsedByLivePods(RedisNodeSet set, LockHolders pods) {
         String name = set.getMetadata().getName();

@@ -98,8 +98,9 @@ final class NodeSetMigration {
     }
 
     /**
-     * Whether the configuration was restored from another namespace, and no pod of this namespace is known to have used
-     * it. No migration is needed then: its leases belong to another lock, and the webhook has rejected new pods.
+     * Whether the lock file was restored from a backup of another namespace, and no pod of this namespace is known to
+     * have used it. The lock then needs no migration: any leases under that file belong to the other namespace's lock,
+     * and the webhook rejects new pods until the operator has rewritten the file.
      */
     private boolean isUnusedLockFileFromOtherNamespace(DistributedLock lock, String configuration, LockHolders pods) {
         return Json.parseObject(configuration).get("namespace") instanceof String original
@@ -110,8 +111,9 @@ final class NodeSetMigration {
     }
 
     /**
-     * Returns the result that makes a lock wait during a migration. Its reason is always that of a migration. If the
-     * new Redis nodes are not ready either, their message replaces the given one.
+     * Returns the result that makes a lock wait while it migrates to other Redis nodes. The condition reason is always
+     * {@link Waiting#NODE_SET_REPLACED}. The message is the given one, unless the requested Redis nodes are not ready
+     * yet; it then says why they are not.
      */
     private static Waiting waitingForMigration(NodeSetResolution requested, String message) {
         return new Waiting(Waiting.NODE_SET_REPLACED, requested instanceof Waiting nodes ? nodes.message() : message);

@@ -118,9 +118,11 @@ final class NodeSetSelector {
 
     /**
      * Returns a reason to wait if the lock's {@code spec.nodeSet} should name a node set that clusters share, but does
-     * not. For a new lock without an explicit node set, the node sets are listed from the API server, because the cache
-     * may lack a new shared set. A shared set that is created after this list is covered too: the first report of
-     * {@link ClusterLockReporter} on that set will include the lock.
+     * not.
+     *
+     * <p>For a new lock without an explicit node set, the node sets are listed from the API server, because the cache
+     * may lack a new shared set. If a shared set is created only after that call, the other clusters still learn of
+     * this lock, because {@link ClusterLockReporter} includes it in its first report on that set.
      */
     Optional<NodeSetResolution.Waiting> reasonToWaitIfSpecMustNameSharedSet(
             DistributedLock lock, boolean isNewLock, ResourceCache<RedisNodeSet> nodeSetCache) {

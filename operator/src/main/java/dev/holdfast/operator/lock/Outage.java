@@ -160,8 +160,9 @@ record Outage(DegradedCondition condition, Duration gracePeriod) {
     }
 
     /**
-     * Detects that the lock has no holder because all candidates are unhealthy or blocked. One healthy candidate rules
-     * that out, because it only waits for a lease to expire, for {@code lockDelay}, or for its {@code standDown}.
+     * Detects the outage in which the lock has no holder because none of its candidate pods is able to acquire it.
+     * Empty if at least one candidate is able to: that pod only has to wait for a lease to expire, for {@code
+     * lockDelay}, or for its {@code standDown}.
      */
     private static Optional<Outage> detectNoHealthyPod(LockHolders pods) {
         List<Pod> candidates =

@@ -165,9 +165,12 @@ final class PauseController {
     }
 
     /**
-     * How long a holder may keep its lease during a pause before the Redis nodes stop renewing it. In a pause for a new
-     * shard count, a pod that has confirmed that count also gets the shard hand-over timeout to finish its running
-     * work. Such a pause ends automatically, so unfinished work would overlap with the work on the new shards.
+     * How long a holder may keep its lease during a pause before the Redis nodes stop renewing it. This is normally
+     * {@link #HAND_OVER_TIMEOUT}.
+     *
+     * <p>If the pause is for a change of the shard count and the pod has confirmed the new count, {@code
+     * shardHandOverTimeout} is added, so that the pod can finish its running work. Such a pause ends automatically, so
+     * unfinished work would overlap with the work on the new shards.
      */
     static Duration timeoutBeforeBlockingRenewal(DistributedLock lock, Optional<Pod> holder) {
         DistributedLockSpec spec = lock.getSpec();
@@ -183,9 +186,12 @@ final class PauseController {
     }
 
     /**
-     * Whether a holder may soon release the lock, so that a sidecar of an older version could acquire it before the
-     * pause marker is set. A holder that is never asked to hand over, such as a Job's pod with the start policy {@code
-     * WhenHeld}, may keep the lock for hours. It therefore counts only while another pod is campaigning.
+     * Whether any holder of a paused lock may release it soon. The operator must then set the pause marker right after
+     * the release, before a sidecar of an older version acquires the lock.
+     *
+     * <p>A holder whose containers would keep running without the lock, such as a Job's pod with the start policy
+     * {@code WhenHeld}, is never asked to hand over and may keep the lock for hours. For such a holder, the result is
+     * true only while another pod is campaigning.
      */
     private static boolean mayAnyHolderReleaseLockSoon(List<ActiveLease> leases, LockHolders pods) {
         return leases.stream()
@@ -203,8 +209,9 @@ final class PauseController {
             if (SuspendedCondition.hasLeaseEnded(heldLease, pauseState)) {
                 patches.markPodAsNotHolding(pods.lockName(), heldLease.pod());
             } else if (pauseState.hasQuorum()
-                    // Without a quorum there is no pause marker, and older sidecars would pass the lock around forever.
-                    // So send one request per pod, and only if no pod campaigns.
+                    // Without a quorum the pause marker cannot be set, so after each hand-over request an older sidecar
+                    // could acquire the lock again. To avoid an endless loop, request a hand-over only once per pod,
+                    // and only if no pod campaigns.
                     || (pauseProgress != null
                             && !isAnyPodCampaigning(pods)
                             && pauseProgress.podsAskedToHandOverWithoutQuorum.add(name))) {

@@ -70,10 +70,10 @@ record Routing(
         int unreportedSlots = Math.max(0, spec.holders() - targets.size());
         renewing.stream().filter(Routing::isReady).limit(unreportedSlots).forEach(targets::add);
 
-        // A former holder that has not updated its condition is marked as unreachable only while all slots have
-        // reporting holders, which proves that pods can reach the API server. Without that condition, a sidecar that
-        // cannot report would stay marked even after an outage of the API server has ended. The mark also makes a
-        // sidecar report again after a restore of etcd.
+        // A former holder whose sidecar has not updated its pod condition is marked as unreachable, but only while
+        // every slot has a holder that reports its lease. Those reports prove that pods can reach the API server.
+        // Without this restriction, a sidecar that cannot report would stay marked even after an outage of the API
+        // server has ended. Being marked also makes a sidecar report again, which is needed after a restore of etcd.
         Predicate<Pod> isSuperseded = pod -> unreportedSlots == 0
                 && markedAsNotHoldingByOperatorAt(pods, pod).isPresent();
         Predicate<Pod> isLost = pod -> LockHolders.isOnLostKubernetesNode(pod)

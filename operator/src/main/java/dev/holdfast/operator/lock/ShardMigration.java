@@ -28,12 +28,11 @@ import java.util.Set;
 import java.util.stream.Stream;
 
 /**
- * Delays a change of a lock's shard count, or of its mode to or from Shards, until it is safe. Pods with 16 and with 32
- * shards would process the same rows, each with valid leases. So would a leader and a shard owner, after the lock was
- * deleted and created again with another mode.
+ * Delays a change of a lock's shard count, or of its mode to or from Shards, until the old pods are gone and their
+ * leases have expired. Otherwise two pods could process the same data, each with a valid lease: a pod with 16 shards
+ * and one with 32, or a leader and a shard owner after the lock was deleted and created again with another mode.
  *
- * <p>Such a change therefore takes effect only when the old pods are gone and their leases have expired.
- * {@link ShardResize} is the alternative that changes the count while pods run. Thread-safe for different locks.
+ * <p>{@link ShardResize} is the alternative that changes the count while pods run. Thread-safe for different locks.
  */
 final class ShardMigration {
 
@@ -179,8 +178,9 @@ final class ShardMigration {
     }
 
     /**
-     * Returns the given reason to wait, unless the lock is already waiting for another one. The existing reason takes
-     * precedence, because {@link NodeSetMigration} reads its own reason back from the status.
+     * Returns {@code nodes} if it already makes the lock wait, and otherwise {@code reason}. The existing wait takes
+     * precedence, because {@link NodeSetMigration} must find its own condition reason in the lock's status to continue
+     * a migration.
      */
     private static NodeSetResolution waitUnlessAlreadyWaiting(NodeSetResolution nodes, Waiting reason) {
         return nodes instanceof Waiting ? nodes : reason;
@@ -194,8 +194,9 @@ final class ShardMigration {
             DistributedLock lock, Optional<Map<?, ?>> file, LockHolders pods) {
         boolean isSharded = lock.getSpec().mode() == Mode.Shards;
         if (file.isPresent()) {
-            // If the Secret has the other mode, it belongs to a deleted lock of the same name and Kubernetes has not
-            // removed it yet. New pods then get the old mode too.
+            // If the lock file and the spec disagree on whether the mode is Shards, the Secret belongs to a deleted
+            // lock of the same name and Kubernetes has not removed it yet. New pods read that Secret too, so all live
+            // pods count as being in the previous mode.
             return LockMode.Shards.name().equals(file.get().get("mode")) == isSharded
                     ? Optional.empty()
                     : Optional.of(pods.livePods());

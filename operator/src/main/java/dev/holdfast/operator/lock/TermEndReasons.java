@@ -127,9 +127,9 @@ record TermEndReasons(DistributedLockSpec spec, LockHolders pods, Instant now) {
     }
 
     /**
-     * Corrects the end reason {@code Vanished} of a term if the pod's report of its release has arrived since. This
-     * happens when the successor reports sooner than the pod that released the lock. A pod that really vanished reports
-     * nothing, or a time after the end of the term.
+     * Replaces a term's end reason {@code Vanished} if the former holder has meanwhile reported that it released the
+     * lock. A term is wrongly recorded as {@code Vanished} when the successor's report arrives before the former
+     * holder's. A pod that really vanished either reports nothing, or reports a release time after the end of the term.
      */
     Turn correctEndReasonIfPodReportedRelease(Turn term) {
         if (!Objects.equals(NO_RELEASE_REPORTED.message, term.message())) {

@@ -93,9 +93,10 @@ record VolumeRefresher(PodPatches patches, Clock wallClock) {
     }
 
     /**
-     * Whether the pod's volume was refreshed before, and its sidecar has not updated the lock condition since the
-     * operator set that to false. Such a sidecar may be paused without being able to report it, so it needs a refresh
-     * too. It would otherwise learn of the resume up to a minute late.
+     * Whether the pod's sidecar may be paused without being able to report it. The signs are that the operator has
+     * triggered a refresh of the pod's Secret volume before, and that the pod's lock condition still has the reason
+     * {@code Superseded}, which the operator wrote. Such a pod needs a refresh when the lock resumes, or it would learn
+     * of the resume up to a minute late.
      */
     private static boolean maySidecarBePausedWithoutReportingIt(LockHolders pods, Pod pod) {
         return pod.getMetadata().getAnnotations().containsKey(PodContract.nudgeAnnotation(pods.lockName()))

@@ -148,8 +148,9 @@ public record ClusterHandover(HandOverRequest request, String reason, String mes
     }
 
     /**
-     * The request to send to the holder, because another cluster has paused the lock or because any cluster has
-     * requested a hand-over. The request's fencing token identifies the holder.
+     * Returns the hand-over request that the holder of a shared lock should get, or empty if there is none. There is
+     * one if another cluster has paused the lock, or if a user in any cluster has requested a hand-over of the current
+     * lease. The request's fencing token identifies the holder.
      */
     public static Optional<ResignRequest> resignRequestForHolder(DistributedLock lock, SharedLock sharedLock) {
         if (!sharedLock.otherPausingClusters().isEmpty()) {

@@ -90,8 +90,9 @@ public final class SharingRules {
     }
 
     /**
-     * For a lock that runs on other Redis nodes than this shared node set, returns a reason to wait until this cluster
-     * has told the other clusters so, in a report on the set (rule 3 of this class).
+     * Makes a lock that does not use this shared node set wait until this cluster has published that fact to the other
+     * clusters, as {@link ClusterLockReport.OnOtherNodes} (rule 3 of this class). Returns the reason to wait, or empty
+     * once the report is published.
      */
     public static Optional<Waiting> reasonToWaitUntilLockIsReportedAsUnshared(
             RedisNodeSet set, Optional<String> publishedReport) {
@@ -118,9 +119,9 @@ public final class SharingRules {
     }
 
     /**
-     * Returns a reason to wait instead of the Redis nodes if the lock should name a shared node set and does not. The
-     * given result is returned unchanged if the lock already has a configuration, or is waiting for a node set
-     * migration.
+     * Keeps a lock from getting its first configuration if its spec should name a shared node set but does not. In that
+     * case, returns {@code missingReferenceReason} in place of the Redis nodes. Returns {@code nodes} unchanged if the
+     * lock already has a configuration, or is waiting for a node set migration.
      */
     public static NodeSetResolution withholdNodesIfSpecMustNameSharedSet(
             NodeSetResolution nodes, Optional<Waiting> missingReferenceReason, Optional<String> configuration) {

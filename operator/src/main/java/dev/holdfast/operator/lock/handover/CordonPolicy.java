@@ -31,9 +31,10 @@ final class CordonPolicy implements HandoverPolicy {
     }
 
     /**
-     * A hand-over off a cordoned node ignores the backoff of a successor that has failed before, because the drain must
-     * finish. The backoff applies only if that failure moved the lock to a cordoned node, because the lock would
-     * otherwise move back and forth between the two pods.
+     * Whether a pod with this earlier failure must wait for its backoff before it takes over from a holder on a
+     * cordoned Kubernetes node. Normally it need not, because the drain must finish. It must wait if the failure is
+     * what moved the lock to a pod on a cordoned node, because the lock would otherwise move back and forth between the
+     * two pods.
      */
     @Override
     public boolean mustFailedPodWaitForBackoff(PodFailure failure) {

@@ -38,9 +38,12 @@ sealed interface HandoverPolicy permits UnreadyPolicy, CordonPolicy, RolloutPoli
     }
 
     /**
-     * Whether this cause requests a hand-over even if a user has already requested one, or if losing the lock would
-     * harm the holder (see {@link RankedPod#whyLosingLockWouldBeHarmful}). Even such a cause does not replace a pending
-     * request that the operator itself has made for a cause without this property.
+     * Whether this hand-over cause is mandatory. The operator requests a hand-over for a mandatory cause even if a user
+     * has already requested one, or if losing the lock would harm the holder (see {@link
+     * RankedPod#whyLosingLockWouldBeHarmful}).
+     *
+     * <p>A mandatory cause still does not replace a pending request that the operator has made for a non-mandatory
+     * cause.
      */
     default boolean handsOverDespiteUserRequestOrHarmToHolder() {
         return false;

@@ -117,8 +117,9 @@ public final class HandoverRequester {
     }
 
     /**
-     * Removes the standbys with a readiness gate whose Kubernetes node is lost. Such a pod is never Ready, so only the
-     * status of its Kubernetes node reveals the loss.
+     * Returns the snapshot without the standbys that have a readiness gate and run on an unreachable Kubernetes node.
+     * The gate keeps a standby from being Ready anyway, so its pod status does not change when its node becomes
+     * unreachable. This method therefore reads the Kubernetes nodes from the API server.
      */
     private LockHolders withoutStandbysOnLostKubernetesNodes(LockHolders pods) {
         List<Pod> gated = pods.livePods().stream()

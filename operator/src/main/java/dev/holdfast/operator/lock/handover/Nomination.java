@@ -30,8 +30,9 @@ record Nomination(long token, int attempt, Instant nominatedAt, boolean isFailur
     }
 
     /**
-     * Reads the nomination from the pod's annotation. Also empty if the pod has since received a hand-over request for
-     * a later lease, which shows that it took and kept the lock.
+     * Reads the nomination from the pod's annotation. Empty if the annotation is missing or malformed, or if the
+     * nomination has succeeded: a hand-over request on this pod with a greater fencing token shows that the pod took
+     * and kept the lock.
      */
     static Optional<Nomination> of(String lock, Pod pod) {
         Matcher found =

@@ -12,7 +12,10 @@ import java.util.stream.Stream;
  */
 final class PreferencePolicy implements HandoverPolicy {
 
-    /** An outdated or cordoned pod is never better, because a rollout or a drain would move the lock away from it again. */
+    /**
+     * Whether the pod has a better rank in {@code spec.prefer} than the holder. A pod of an old workload revision or on
+     * a cordoned Kubernetes node never qualifies, because a rollout or a drain would move the lock away from it again.
+     */
     @Override
     public boolean isBetterThanHolder(Succession succession, RankedPod pod, RankedPod holder) {
         return pod.preferenceRank() < holder.preferenceRank() && !pod.hasOutdatedRevision() && !pod.isCordoned();

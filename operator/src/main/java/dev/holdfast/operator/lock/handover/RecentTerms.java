@@ -40,8 +40,9 @@ record RecentTerms(List<Turn> history, Instant now) {
     }
 
     /**
-     * When a ready standby's last term ended, if the pod turned ready while it held the lock. Its readiness probe may
-     * then pass only with the lock, so its readiness may be stale. Empty if it turned ready without the lock.
+     * Returns the end of a standby's last term, if the pod became ready during one of its terms as holder. Empty
+     * otherwise. The readiness probe of such a pod may pass only while the pod holds the lock, so the pod may wrongly
+     * appear ready for a while after the returned time.
      */
     Optional<Instant> lastTermEndIfTurnedReadyAsHolder(RankedPod pod) {
         Instant ready = pod.readySince();

@@ -31,10 +31,15 @@ final class RolloutPolicy implements HandoverPolicy {
     }
 
     /**
-     * Whether a new pod should get the lock before the old holder terminates. With a readiness gate, the new pod is
-     * Ready only as holder, so the rollout could not complete otherwise. With a Service, an early hand-over moves the
-     * traffic only once, while both pods still run. Under holdfast-run, the new program starts only with the lock, so
-     * only then does a broken revision show.
+     * Whether a new pod should get the lock before the old holder terminates. This is true in three cases:
+     *
+     * <ul>
+     *   <li>The lock has a readiness gate. The new pod is Ready only as holder, so the rollout could not complete
+     *       otherwise.
+     *   <li>The lock has a Service. An early hand-over moves the traffic only once, while both pods still run.
+     *   <li>The new pod runs its program under holdfast-run. The program starts only when the pod gets the lock, so a
+     *       broken revision goes unnoticed until then.
+     * </ul>
      */
     private static boolean needsHandoverBeforeOldPodStops(Succession succession, RankedPod pod) {
         Exposure exposure = succession.spec().exposure();
@@ -44,8 +49,9 @@ final class RolloutPolicy implements HandoverPolicy {
     }
 
     /**
-     * Whether the hand-over should wait because the holder has a worker and the new pod has none yet, so the new pod may be
-     * hanging. A rollout with a readiness gate does not wait, because it needs the hand-over to complete.
+     * Whether a rollout should delay its hand-over because the holder's application is requesting the lock, while the
+     * new pod's application has never requested it and so may be hanging. Always false for a lock with a readiness
+     * gate, because its rollout cannot complete without the hand-over.
      */
     private static boolean shouldWaitForNewPodToRequestLock(Succession succession, RankedPod pod, RankedPod holder) {
         String lock = succession.pods().lockName();
@@ -66,12 +72,17 @@ final class RolloutPolicy implements HandoverPolicy {
 
     /**
      * Excludes a pod that the rollout has already named as successor for an earlier term. Otherwise two pods of the old
-     * revision could pass the lock back and forth while that pod fails to take it.
+     * revision could pass the lock back and forth while the new pod fails to take it.
      *
-     * <p>Earlier hand-over requests for other causes do not exclude a pod. They stay on pods that keep running, and may
-     * name an earlier StatefulSet pod of the same name. A request is also ignored if the pod has since held the lock
-     * and lost it for being unready. Such a pod only waits for its {@link Succession#podFailureBackoffEnd}, so that the rollout
-     * can finish.
+     * <p>A hand-over request stays in an annotation of the former holder, so this method searches all live pods for an
+     * earlier request that names the given pod. It skips two kinds of requests:
+     *
+     * <ul>
+     *   <li>A request with a recorded cause other than a rollout. It may be old, and refer to an earlier StatefulSet
+     *       pod of the same name.
+     *   <li>A request from before the given pod held the lock and was asked to hand over for being unready. That pod
+     *       only has to wait until {@link Succession#podFailureBackoffEnd}, so that the rollout can finish.
+     * </ul>
      */
     @Override
     public boolean isExcludedAsSuccessor(Succession succession, HeldLease heldLease, RankedPod pod) {
@@ -93,8 +104,9 @@ final class RolloutPolicy implements HandoverPolicy {
     }
 
     /**
-     * A rollout requests its hand-over despite a user's request or harm to the holder, because the rollout could not
-     * finish if the holder kept the lock.
+     * Returns true, because a rollout could not finish if the holder kept the lock. A rollout therefore requests its
+     * hand-over even if a user has already requested one, or if {@link RankedPod#whyLosingLockWouldBeHarmful} gives a
+     * reason to leave the lock with the holder.
      */
     @Override
     public boolean handsOverDespiteUserRequestOrHarmToHolder() {

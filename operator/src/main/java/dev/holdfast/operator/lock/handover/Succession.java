@@ -286,8 +286,9 @@ public record Succession(
     }
 
     /**
-     * The record of the last time that the operator named this pod as successor, if that attempt failed. It has failed
-     * if it was for an earlier term, because the record is removed once a pod has taken and kept the lock.
+     * Returns the pod's {@link Nomination} if that attempt to make it the holder has failed. A nomination is removed
+     * once the pod has taken and kept the lock. So a nomination that remains from a lease other than the current one
+     * has failed.
      */
     Optional<Nomination> failedNomination(HeldLease heldLease, RankedPod pod) {
         return Nomination.of(pods.lockName(), pod.pod()).filter(named -> named.token() != heldLease.token());

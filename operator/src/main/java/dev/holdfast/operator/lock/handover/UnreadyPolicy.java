@@ -69,11 +69,12 @@ final class UnreadyPolicy implements HandoverPolicy {
     }
 
     /**
-     * When the holder has been unready, and the successor ready, for the whole grace period.
+     * Returns the time at which the holder will have been unready, and the successor ready, for {@link
+     * #UNREADY_GRACE_PERIOD}.
      *
-     * <p>A standby's sidecar does not know that its pod is unready, so it may take a free lock long after the pod has
-     * turned unready. The unready time before the term then counts towards the grace period. The exception is a pod
-     * that was never ready: it may need the lock to become ready, so its grace period starts with its term.
+     * <p>The holder's unready time includes the time before its term. A sidecar does not know that its pod is unready,
+     * so it may acquire a free lock long after the pod has turned unready. For a holder that has never been ready, the
+     * time counts only from the start of its term, because the pod may need the lock to become ready.
      */
     private static Instant gracePeriodEnd(Succession succession, HeldLease heldLease, RankedPod successor) {
         Instant unreadySince = succession
@@ -116,7 +117,10 @@ final class UnreadyPolicy implements HandoverPolicy {
         return false;
     }
 
-    /** A holder that was already unready before its term did not fail because of the lock, so it gets no backoff. */
+    /**
+     * Counts the hand-over as a failure of the holder, which gives that pod a backoff, only if it turned unready during
+     * its term. A pod that was already unready before its term did not fail because of the lock.
+     */
     @Override
     public boolean countsAsHolderFailure(Succession succession, HeldLease heldLease) {
         return turnedUnreadyInTermAt(succession, heldLease).isPresent();

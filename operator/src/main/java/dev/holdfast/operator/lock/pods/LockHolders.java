@@ -321,11 +321,16 @@ public record LockHolders(
     }
 
     /**
-     * Whether any sidecar may be using a different node set for this lock. That applies if a pod is older than this
-     * node set and its sidecar has run, or if the pod's annotation names another set. The latter counts even if the
-     * sidecar has not started, because the pod may already have the old configuration.
+     * Whether any sidecar may be using a node set other than the given one for this lock. This is true if a live pod
+     * meets either condition:
      *
-     * @param nodeSetCreatedAt when this node set was created
+     * <ul>
+     *   <li>The pod is older than the given node set, and its sidecar has run.
+     *   <li>The pod's annotation names another node set. Its sidecar need not have started, because the pod may already
+     *       have the old configuration.
+     * </ul>
+     *
+     * @param nodeSetCreatedAt when the given node set was created
      */
     public boolean mayHaveSidecarOnOtherNodeSet(String nodeSet, Instant nodeSetCreatedAt) {
         return livePods.stream()
@@ -564,9 +569,10 @@ public record LockHolders(
     }
 
     /**
-     * Whether the sidecar that acquired this lease has certainly exited. A container status that is not running yet
-     * proves nothing, because the sidecar may report faster than the kubelet. The compared times both come from the
-     * clock of the pod's Kubernetes node.
+     * Whether the sidecar that acquired this lease has certainly exited: its pod has terminated, or its container has
+     * exited or restarted since the acquisition. A container status that merely does not show the sidecar as running
+     * yet is no proof, because the sidecar may report its lease before the kubelet reports its start. The acquisition
+     * time and the container's times all come from the clock of the pod's Kubernetes node.
      */
     private static boolean hasAcquiringSidecarExited(HeldLease heldLease) {
         return isTerminated(heldLease.pod) || hasSidecarExitedSince(heldLease.acquiredAt, heldLease.pod);
@@ -592,8 +598,9 @@ public record LockHolders(
     }
 
     /**
-     * Whether the first timestamp is later than the second. False if one is missing, or if both are in the same second,
-     * because they have no fractions. That is harmless, because a restarted sidecar soon corrects its condition.
+     * Whether the first timestamp is later than the second. False if either is missing. Kubernetes timestamps have
+     * whole seconds, so two events in the same second also yield false. The callers may thus miss a sidecar's exit or
+     * restart, which is harmless because a restarted sidecar soon corrects its pod condition.
      */
     private static boolean isAfter(@Nullable String time, @Nullable String other) {
         return time != null && other != null && Instant.parse(time).isAfter(Instant.parse(other));

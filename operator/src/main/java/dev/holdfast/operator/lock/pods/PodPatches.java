@@ -30,8 +30,9 @@ public final class PodPatches {
     private static final int HTTP_UNPROCESSABLE_ENTITY = 422;
     private static final String DELETION_COST_ANNOTATION = "controller.kubernetes.io/pod-deletion-cost";
     /**
-     * The pod deletion cost of a holder. No user would choose this value, so the operator can safely remove it from any
-     * pod.
+     * The value of the {@code pod-deletion-cost} annotation on a holder, which makes a ReplicaSet remove that pod last.
+     * No user would choose this number, so the operator can tell its own annotation from a user's and removes only its
+     * own.
      */
     private static final String HOLDER_DELETION_COST = "1000000007";
 
