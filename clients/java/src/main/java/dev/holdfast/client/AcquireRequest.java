@@ -14,10 +14,10 @@ import org.jspecify.annotations.Nullable;
 /**
  * One acquire request with its retries, which all have the same request ID. Only one thread uses it.
  *
- * <p>A request whose response was lost may have acquired its keys. Repeating it unchanged could double its wait, so a
- * request with a timed wait is first retried with a zero wait. If the sidecar has received the original, it rejects
- * that retry, which has the same ID but a different wait, as a duplicate. The caller then repeats the original request,
- * to which the sidecar responds at once.
+ * <p>A request whose response was lost may have acquired its keys. But if the sidecar has no record of it, an unchanged
+ * retry would wait for the full time again. So a request with a timed wait is first retried with a zero wait. If the
+ * sidecar knows the original request, it rejects that retry as a duplicate, because the ID is the same but the wait
+ * differs. The caller then repeats the original request, to which the sidecar responds at once.
  */
 final class AcquireRequest implements Supplier<CompletableFuture<Response>> {
 

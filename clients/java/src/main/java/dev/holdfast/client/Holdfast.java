@@ -247,9 +247,17 @@ public final class Holdfast implements AutoCloseable {
      * next run when its duration plus {@code keepFor} exceeds its period. Give each due time its own key. Runs with
      * different keys can overlap; docs/scheduled-jobs.md shows how to prevent that.
      *
-     * <p>The work can run again if a process crashes between the end of the work and the return of this method, or if a
-     * majority of Redis nodes without storage restarts within {@code keepFor}. If work must never run twice, record
-     * that it is done in the same transaction as its results.
+     * <p>The sidecar records that the work is done when it releases the key. The work can run again if that record is
+     * never saved or is lost, for example:
+     *
+     * <ul>
+     *   <li>The process crashes, or loses the key, before the release.
+     *   <li>The sidecar does not confirm the release. This method then logs a warning, and still returns true.
+     *   <li>Redis nodes without storage restart within {@code keepFor}: either all at once, or a majority while the
+     *       operator is down.
+     * </ul>
+     *
+     * <p>If work must never run twice, record that it is done in the same transaction as its results.
      *
      * @param lock a DistributedLock of mode Mutex, which this pod names. It must have {@code holders: 1}.
      * @param key the name of the work, such as {@code migrate-v42} or {@code report-2030-01-31T03:00:00Z}

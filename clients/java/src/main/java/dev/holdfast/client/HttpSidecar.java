@@ -357,8 +357,9 @@ final class HttpSidecar implements Sidecar {
                         updateWorkerTimingsAndWarnOfOldSidecar(lock, body);
                         return parseShardAssignment(body);
                     }
-                    // Detect a lock that is not of mode Shards. Such a lock reports another mode, or rejects the query
-                    // parameter "more" with 400 if the request had it.
+                    // Detect a lock that is not of mode Shards. For such a lock, the sidecar responds with 200 and the
+                    // other mode's name, or with 400 if the request has the query parameter "more". That parameter is
+                    // sent only when wantsMore is false.
                     if ((status == 200 && !mode.isEmpty()) || (status == 400 && !wantsMore)) {
                         throw new HoldfastException(
                                 lock

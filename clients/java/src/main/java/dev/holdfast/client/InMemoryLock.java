@@ -50,8 +50,10 @@ final class InMemoryLock {
         waiters.add(new Waiter(leaseId, waitOptions, System.nanoTime(), answer));
         grantToNextWaiter();
         NotHeld refusal = new NotHeld("another pod holds it", isBlockedByKeepFor());
-        // Imitate a real sidecar. A request that waits for the holder's next renewal is refused only after a third of
-        // the lease, the renewal interval, unless the key is blocked by keepFor. Others wait for their maxWait.
+        // Choose how long the request waits before it is refused. A real sidecar refuses a "wait until the holder
+        // renews" request at the next renewal, so imitate that with the renewal interval, a third of the lease. A key
+        // that is blocked by keepFor has no holder that renews it, so maxWait applies, as it does to all other
+        // requests.
         Duration maxWait =
                 waitOptions.waitFor().equals(WaitOptions.WAIT_UNTIL_HOLDER_RENEWS_OR_VANISHES) && !isBlockedByKeepFor()
                         ? LEASE_DURATION.dividedBy(3)

@@ -185,8 +185,8 @@ public final class InMemoryLocks {
 
         @Override
         public CompletableFuture<Response> renew(String lock, Held held) {
-            // Each key of a multi-key lease expires separately. The response is that of a lost key, or else of any key,
-            // because all keys of a lock hand over together.
+            // Renew each key of a multi-key lease separately. If a key was lost, return the response for that key.
+            // Otherwise any key's response will do, because a hand-over applies to all keys of a lock.
             Response response = splitByKey(held).stream()
                     .map(part -> lockFor(lock, part.leaseId()).renew(part))
                     .reduce((earlier, next) -> earlier instanceof Held ? next : earlier)

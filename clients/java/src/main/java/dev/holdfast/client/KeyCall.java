@@ -166,9 +166,11 @@ final class KeyCall {
     }
 
     /**
-     * Emulates {@link #tryAcquire()} on an older sidecar that lacks {@code waitFor: overdue}. Such a sidecar also
-     * grants the key when a live holder releases it, although the call must fail in that case. So if a grant arrives
-     * before the holder's lease would have expired, this releases it and returns the earlier refusal.
+     * Emulates {@link #tryAcquire()}, which must fail if the key has a live holder, on an older sidecar that lacks the
+     * request option {@code waitFor: overdue}. It sends a non-waiting request and, if the key is held, a second request
+     * that waits for the holder's next renewal. If the second request is granted before the holder's lease would have
+     * expired, the holder was alive and has released the key. In that case this method releases the key again, and
+     * returns the refusal of the first request.
      */
     private TimestampedResponse emulateTryAcquireOnOlderSidecar() throws InterruptedException {
         TimestampedResponse first = sendNewRequest(WaitOptions.atMost(Duration.ZERO));

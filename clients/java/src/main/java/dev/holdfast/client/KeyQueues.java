@@ -8,16 +8,16 @@ import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The client-side queues of calls for keys, one for each key and kind of call. They limit how many calls for one key
- * wait in the sidecar, where each occupies a connection and counts toward the pod's key limit. {@link QueuedCall} has
- * the design note. Thread-safe.
+ * The client-side queues of acquire calls, one for each key and {@link QueueKind}. They limit how many calls for one
+ * key wait in the sidecar, where each occupies a connection and counts toward the pod's key limit. {@link QueuedCall}
+ * has the design note. Thread-safe.
  */
 final class KeyQueues {
 
     /**
-     * The number of permits in the shared pool that are reserved for the queues of multi-key calls. Each permit lets
-     * one more call go to the sidecar. With more permits in a queue, a multi-key call is less often stuck behind a call
-     * that waits for an unrelated key.
+     * How many permits of {@link #sharedPermitPool} only the queues of multi-key calls may borrow. Each permit lets one
+     * more acquire call go to the sidecar. With more permits in a queue, a multi-key call is less often stuck behind a
+     * call that waits for an unrelated key.
      */
     private static final int SHARED_PERMITS_RESERVED_FOR_MULTI_KEY_CALLS = 64;
 
@@ -94,9 +94,12 @@ final class KeyQueues {
     }
 
     /**
-     * Registers a call with a queue, which it creates if needed. If the queue has more calls than permits, it borrows
-     * one more permit from the shared pool, unless it has its maximum or the pool has none left for its kind. The
-     * caller must close the result exactly once.
+     * Registers an acquire call with a queue, and creates the queue if needed. The caller must close the result exactly
+     * once.
+     *
+     * <p>If the queue now has more calls than permits, it borrows one permit from {@link #sharedPermitPool}, up to
+     * {@link QueueKind#maxPermits}. Only the queues of multi-key calls may borrow the pool's last
+     * {@link #SHARED_PERMITS_RESERVED_FOR_MULTI_KEY_CALLS} permits.
      */
     KeyQueue join(QueueId id) {
         return queuesById.compute(id, (same, present) -> {
@@ -115,7 +118,8 @@ final class KeyQueues {
     }
 
     /**
-     * A FIFO semaphore for the calls of one kind for one key. It also remembers their last refusal and last failure.
+     * A FIFO semaphore that limits how many acquire calls with the same key and {@link QueueKind} go to the sidecar at
+     * once. It also stores their last "key is held" response and their last failure, for other calls to reuse.
      */
     final class KeyQueue implements AutoCloseable {
         volatile @Nullable TimestampedRefusal lastRefusal;

@@ -53,8 +53,9 @@ public final class Leader {
      * next leader takes over, and this method waits until it leads again. It returns when the work ends by itself, and
      * throws what the work throws.
      *
-     * <p>A thread has only one interrupt flag. So if you interrupt work that must stop anyway, that may count as the
-     * client's own interrupt, and this method continues to campaign. {@link Holdfast#close} always stops it.
+     * <p>A thread has only one interrupt flag. If you interrupt the thread while the client is also interrupting it to
+     * end a term, your interrupt may be mistaken for the client's and be cleared. This method then continues to
+     * campaign. To stop it reliably, call {@link Holdfast#close}.
      *
      * @throws HoldfastException if this pod has no such lock of mode Leader
      * @throws IllegalStateException if this client already runs work for this lock
@@ -89,12 +90,16 @@ public final class Leader {
         return latestWorker.leaseDuration();
     }
 
-    /** Wakes the worker so that it polls at once. That lets a standby notice that the client is closed. */
+    /**
+     * Makes the thread in {@link #run} poll the sidecar at once. That lets a standby notice that the client is closed.
+     */
     void wakeWorkerToPollNow() {
         latestWorker.wake();
     }
 
-    /** The state of one call of {@link #run}: its worker, and its connection to the sidecar. */
+    /**
+     * The state of one call of {@link #run}: its {@link WorkerState}, and its connection to the sidecar.
+     */
     private final class LeaderRun implements AutoCloseable {
 
         private final WorkerState worker = new WorkerState();
@@ -102,8 +107,8 @@ public final class Leader {
         private final Runnable closeEventStream = sidecar.subscribeAsLeaderCandidate(lock, worker::wake);
 
         /**
-         * Polls once, and runs the work if this worker leads. Returns true if the work has returned by itself, and
-         * false if the caller should poll again.
+         * Polls the sidecar once, and runs the work if this call of {@link Leader#run} is the leader. Returns true if
+         * the work has returned by itself, and false if the caller should poll again.
          */
         <E extends Exception> boolean pollAndRunIfLeading(Work<E> work) throws E, InterruptedException {
             if (Thread.interrupted()) { // A poll that completes without blocking would miss the interrupt.

@@ -249,9 +249,10 @@ public final class Lease implements AutoCloseable {
     }
 
     /**
-     * Sets a custom reaction to {@link Holdfast#close}, for work that would keep running after the loss of its lease.
-     * Instead of completing {@link #lost}, closing the client then runs the action, and the key is renewed until you
-     * close it. The action runs on the thread that closes the client, and must not block.
+     * Replaces what {@link Holdfast#close} does to this lease. By default, closing the client tells the work to stop by
+     * completing {@link #lost}. After this call, it runs the action instead, and the key is renewed until you close the
+     * lease. Use this for work that cannot be stopped. The action runs on the thread that closes the client, and must
+     * not block.
      */
     public void onClientClose(Runnable action) {
         clientCloseAction = action;
@@ -270,16 +271,18 @@ public final class Lease implements AutoCloseable {
      * Returns the remaining validity: how long no other process can hold the lock, even if the work must already stop.
      * Returns zero after the lease is closed. If this process or its pod terminates, the validity may be cut short.
      *
-     * <p>If the work is interrupted after another thread has called this method, the release waits until that thread
-     * has finished its task, or the returned time has passed. Once the work itself has ended, the result is no longer
-     * extended, so the release waits for one validity at most.
+     * <p>The work may call this from a helper thread, such as one of a pool, which an interrupt of the work does not
+     * stop. So if the work is interrupted or has to stop, the client delays the release of the lock until each such
+     * thread has finished its task, or the time returned to that thread has passed. Once the work itself has ended,
+     * renewals no longer extend the result, so the delay is one validity at most.
      */
     public Duration validFor() {
         return timeUntil(threadsRelyingOnValidity.registerCurrentThread(validUntilNanos));
     }
 
     /**
-     * Returns the remaining validity like {@link #validFor}, but does not make the release wait for the calling thread.
+     * Returns how long no other process can hold the lock. Unlike {@link #validFor}, this does not register the calling
+     * thread as one that must finish its task before the lock is released.
      */
     Duration remainingValidity() {
         return timeUntil(validUntilNanos);
@@ -336,8 +339,8 @@ public final class Lease implements AutoCloseable {
      * leadership, {@code keepFor} has no effect. The time counts from the release, so see {@link Holdfast#once} before
      * you use it for a scheduled job.
      *
-     * @param keepFor from one second to 24 hours, or zero. It is lost if all Redis nodes restart at once without
-     *     persistent storage.
+     * @param keepFor from one second to 24 hours, or zero. Redis nodes without persistent storage forget it if all of
+     *     them restart at once, or if a majority restarts while the operator is down.
      * @return whether the sidecar has confirmed the release
      */
     public boolean release(Duration keepFor) {
@@ -463,7 +466,8 @@ public final class Lease implements AutoCloseable {
             workThreadInterruptSource = InterruptSource.NOBODY;
             if (cause == InterruptSource.CLIENT) {
                 Thread.interrupted();
-                // Interrupt the thread again if it also runs enclosing work under another lease that was lost too.
+                // The flag that was just cleared may also have been set for an outer lease, whose work encloses this
+                // work on the same thread. If that outer work has to stop, interrupt the thread again.
                 clientOpenLeases.stream()
                         .filter(other -> other.workThread == current && other.stopReasonFuture.isDone())
                         .forEach(Lease::interruptWorkThread);
@@ -595,8 +599,8 @@ public final class Lease implements AutoCloseable {
                     + TimeUnit.NANOSECONDS.toMillis(totalProcessStallNanos())
                     + " ms, so it could not renew the lease; give it more CPU, or shorten its garbage collections";
         }
-        // The sidecar counts as responsive if it has responded within half of the validity. That is longer than the
-        // renewal interval, because a renewal may still be in flight.
+        // The sidecar counts as responsive if its last response is younger than half of the lease's full validity. That
+        // threshold is longer than the renewal interval, because a renewal may still be in flight.
         boolean isSidecarResponsive =
                 System.nanoTime() - lastSidecarResponseAtNanos < longestGrantedValidity.toNanos() / 2;
         return isSidecarResponsive

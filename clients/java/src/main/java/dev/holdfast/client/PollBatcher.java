@@ -68,8 +68,8 @@ final class PollBatcher {
     }
 
     /**
-     * Registers a worker. Returns false if this object was closed when its last worker left; the caller then needs a
-     * new one.
+     * Registers a worker, which is one call of {@link Leader#run}. Returns false if this batcher is already closed,
+     * which happens when its last worker leaves. The caller must then create a new batcher.
      */
     synchronized boolean join(String lock, WorkerState worker) {
         if (isClosed) {
@@ -84,8 +84,10 @@ final class PollBatcher {
     }
 
     /**
-     * Unregisters a worker, which must have ended all its work. The sidecar takes the end of the shared stream as proof
-     * that the work of all workers has ended, so only the last worker closes it. The others report their end in a poll.
+     * Unregisters a worker (one call of {@link Leader#run}), which must have ended all its work. The sidecar takes the
+     * end of the shared event stream as proof that the work of all workers has ended, so the stream is closed only when
+     * the last worker leaves. For any earlier worker, a poll with {@code "ended":true} is added to the next batch, if
+     * batching is on.
      */
     void leave(String lock, WorkerState worker) {
         Runnable close = null;
@@ -109,7 +111,10 @@ final class PollBatcher {
         return isBatching;
     }
 
-    /** Wakes the workers of the locks that an event names, or all workers if it names none. */
+    /**
+     * Handles an event of the sidecar: makes the {@link Leader#run} calls of the locks that it names poll at once. An
+     * event that names no lock wakes all calls.
+     */
     private synchronized void onEvent(String data) {
         List<String> locks = JsonReader.read(data).get("locks").items().stream()
                 .map(Value::text)

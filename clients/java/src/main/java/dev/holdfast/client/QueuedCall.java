@@ -216,9 +216,14 @@ final class QueuedCall {
     }
 
     /**
-     * Queues a call with a zero wait, for as long as it takes, and then sends it. If a call ahead of it was refused in
-     * the meantime, the holder is alive, so this returns null without sending. If a call ahead of it found the sidecar
-     * unavailable after this call's timeout had passed, this throws the same error.
+     * Waits without a timeout in the key's {@link QueueKind#WATCH_HOLDER} queue, and then sends this call to the
+     * sidecar. It sends nothing if a call ahead in the queue has already settled the outcome:
+     *
+     * <ul>
+     *   <li>If that call was told "key is held" after this call began, the holder is alive, and this returns null.
+     *   <li>If that call found the sidecar unavailable after this call's retry timeout had passed, this throws the same
+     *       error.
+     * </ul>
      */
     private @Nullable Result sendUnlessEarlierCallWasRefused(AcquireAttempt attempt) throws InterruptedException {
         try (KeyQueue queue = joinQueue(QueueKind.WATCH_HOLDER, keys.get(0))) {

@@ -94,7 +94,8 @@ final class ShardThread {
     }
 
     private void runRounds(ShardWork work) throws Exception {
-        // The lease is checked before the sleep too, because the work may have swallowed the interrupt.
+        // Check the lease before the sleep as well as after it. If the work has swallowed the interrupt that signals
+        // the end of the lease, nothing would cut the sleep short.
         for (Duration delay = backoff.remainingDelay(System.nanoTime()); lease.isHeld(); delay = DELAY_BETWEEN_ROUNDS) {
             TimeUnit.NANOSECONDS.sleep(delay.toNanos());
             if (lease.isHeld()) {

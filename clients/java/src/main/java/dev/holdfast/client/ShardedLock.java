@@ -76,10 +76,10 @@ public final class ShardedLock {
     }
 
     /**
-     * Registers this pod as a member of the lock, so that shards can be assigned to it. Call it before the application
-     * reports Ready, so that a rollout can move the shards of an old pod straight to this one. Then call {@link #run}
-     * at once, because shards now move to this pod. If you do not, they are reassigned after ten seconds, or after one
-     * lease if that is longer.
+     * Registers this pod as a candidate for the lock's shards. Call it before the application reports Ready, so that a
+     * rollout can move the shards of an old pod straight to this one. Then call {@link #run} at once, because shards
+     * now move to this pod. Without that call, the shards are reassigned after ten seconds, or after one lease if that
+     * is longer.
      *
      * @throws HoldfastException if this pod has no such lock of mode Shards, or the sidecar did not respond
      */
@@ -186,8 +186,9 @@ public final class ShardedLock {
         }
 
         /**
-         * Ends this pod's membership in the lock if this run is shutting down or the client is closed. It must be
-         * called before a shard is resigned. Otherwise the free shard would be assigned to this pod again.
+         * Withdraws this pod as a candidate for the lock's shards, if {@link ShardedLock#run} is shutting down or the
+         * client is closed. Call it before a shard is resigned. Otherwise the free shard would be assigned to this pod
+         * again.
          */
         private void leaveShardedLockIfShuttingDown() {
             if (isShuttingDown || holdfast.isClosed()) {
@@ -196,15 +197,16 @@ public final class ShardedLock {
         }
 
         /**
-         * Ends this pod's membership on the first call. Returns the sidecar's response, which lists the shards that the
-         * pod still had; empty if that request failed.
+         * Asks the sidecar to assign no more shards to this pod. Only the first call sends the request. Returns the
+         * sidecar's response, which lists the shards that the pod still had; empty if the request failed.
          */
         private synchronized Optional<TimestampedResponse> sendLeaveRequestOnce() {
             if (!hasSentLeaveRequest) {
                 hasSentLeaveRequest = true;
                 if (worker.sidecarIgnoresWorkerIds()) {
-                    // Close the event stream before leaving. An older sidecar counts the end of a stream as a poll, and
-                    // a poll after the leave request would make the pod a member again.
+                    // Close the event stream before sending the leave request. An older sidecar counts the end of a
+                    // stream as a poll, and a poll after the leave request would make the pod a candidate for shards
+                    // again.
                     closeEventStream.run();
                 }
                 // Try twice, because the sidecar may only have closed an idle connection.

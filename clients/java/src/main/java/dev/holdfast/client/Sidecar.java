@@ -24,8 +24,8 @@ interface Sidecar {
     }
 
     /**
-     * Returns whether the sidecar delays a hand-over for as long as this worker keeps polling. An older sidecar does
-     * not.
+     * Returns whether the sidecar delays a hand-over for as long as this worker (a call of {@link Leader#run} or
+     * {@link ShardedLock#run}) keeps polling. An older sidecar does not.
      */
     default boolean delaysHandOverWhileWorkerPolls(WorkerState worker) {
         return !worker.sidecarIgnoresWorkerIds();
@@ -82,7 +82,8 @@ interface Sidecar {
     }
 
     /**
-     * Polls a lock of mode Shards, and makes this pod a member of it. The response is {@link Response.ShardAssignment}.
+     * Polls a lock of mode Shards, which also registers this pod as a candidate for its shards. The response is
+     * {@link Response.ShardAssignment}.
      *
      * @param acceptsMoreShards false if the pod should keep its shards, but get no further ones
      */
@@ -106,8 +107,8 @@ interface Sidecar {
     CompletableFuture<Response> resignShard(String lock, Held shard);
 
     /**
-     * Ends this pod's membership in a lock of mode Shards. The pod keeps each shard until it resigns it or the validity
-     * expires. The response, {@link Response.ShardAssignment}, lists those shards.
+     * Withdraws this pod as a candidate for a lock's shards. The pod keeps each shard that it owns until it resigns the
+     * shard or the validity expires. The response, {@link Response.ShardAssignment}, lists those shards.
      */
     CompletableFuture<Response> leaveShardedLock(String lock);
 

@@ -50,9 +50,15 @@ final class WorkerState {
     }
 
     /**
-     * Polls, and retries until the sidecar responds. If a response that grants a leadership or shards took longer than
-     * the poll interval to arrive, much of its validity is used up, and new work would lose the lease at once. In that
-     * case this polls once more, unless work is already running.
+     * Polls the sidecar, and retries until it responds. It discards the response and polls once more if all of these
+     * hold:
+     *
+     * <ul>
+     *   <li>The response grants a leadership or shards.
+     *   <li>It took longer than the poll interval that the sidecar has requested. Much of its validity is then used up,
+     *       so new work would lose the lease at once.
+     *   <li>No work of this worker is running yet.
+     * </ul>
      */
     TimestampedResponse poll(Holdfast holdfast, String lock, Supplier<CompletableFuture<Response>> request)
             throws InterruptedException {
