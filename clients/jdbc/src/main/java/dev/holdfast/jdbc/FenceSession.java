@@ -249,8 +249,9 @@ abstract sealed class FenceSession permits PostgresSession, MySqlSession, H2Sess
     }
 
     /**
-     * Returns the error for a failed token check: a {@link StaleTokenException} if the stored token is newer, or else
-     * an error that explains why the token may be missing.
+     * Returns the error for a failed token check. If the stored token is newer than the fence's, that is a
+     * {@link StaleTokenException}. If it is older or missing, the error lists likely causes, such as a deleted row or a
+     * replica.
      */
     static SQLException tokenMismatchError(Fence fence, long storedToken) {
         if (storedToken > fence.token()) {

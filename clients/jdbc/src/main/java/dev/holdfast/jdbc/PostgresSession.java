@@ -92,9 +92,10 @@ final class PostgresSession extends FenceSession {
     }
 
     /**
-     * Qualifies the default table with its schema if only one schema has it, so that all holders use that table
-     * regardless of their {@code search_path}. If several schemas have one, the name stays unqualified, because two
-     * holders might choose differently. Each check then uses the table that its own transaction sees.
+     * Qualifies the default table name, {@code fence}, with its schema, so that all holders use the same table
+     * regardless of their {@code search_path}. If several schemas have a table of that name, two holders might pick
+     * different schemas. So the name then stays unqualified, and each token check uses the table that its transaction's
+     * {@code search_path} finds.
      */
     @Override
     FenceTable resolveTable(FenceTable table) throws SQLException {

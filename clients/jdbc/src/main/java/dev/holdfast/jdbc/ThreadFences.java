@@ -36,12 +36,17 @@ record ThreadFences(List<Fence> fences, List<PendingFence> tokensToConfirmOnNewC
     }
 
     /**
-     * Stores the unconfirmed tokens again through a newly opened connection, and returns the resulting fences with
-     * nothing unconfirmed. A token is unconfirmed if it was stored through a connection that the thread already held,
-     * because a routing DataSource may have switched to another database since. If the connection may have joined an
-     * open transaction, or cannot store them, the fences stay as they are. If the new connection resolves the table's
-     * name differently, the fence for the original table is kept as well, provided that this connection finds the token
-     * there.
+     * Stores the fencing tokens in {@code tokensToConfirmOnNewConnection} again, through a newly opened connection.
+     * They were first stored through an older connection, and a routing DataSource may have switched to another
+     * database since. Returns the thread's fences, with no tokens left to confirm.
+     *
+     * <ul>
+     *   <li>If the new connection may be in an open transaction, or cannot store tokens (as on a replica), the fences
+     *       stay unchanged.
+     *   <li>If the new connection resolves the fence table's name to a different table, the result has a fence for that
+     *       table. The fence for the original table is kept too, if the connection finds its token or a newer one
+     *       there.
+     * </ul>
      */
     ThreadFences storeUnconfirmedTokensAgainOn(Connection connection) throws SQLException {
         if (!connection.getAutoCommit()

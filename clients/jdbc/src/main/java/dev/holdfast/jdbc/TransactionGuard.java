@@ -121,9 +121,12 @@ final class TransactionGuard {
     }
 
     /**
-     * Rolls back a transaction that guarded work has left open, because some pools would commit it. If the application
-     * never called {@code setAutoCommit(false)}, the transaction is left alone: it may continue after this connection
-     * is closed, and each of its statements was already checked.
+     * Called before the connection is closed. Rolls back a transaction that work inside {@code FencedDataSource.run}
+     * has left open, because some pools would commit it without a token check.
+     *
+     * <p>If the application never called {@code setAutoCommit(false)}, the transaction is externally managed, and is
+     * not rolled back. It may continue after the close, and the tokens were already checked before each of its
+     * statements.
      */
     void beforeClose() throws SQLException {
         List<Fence> fences = hasTransactionBegun ? transactionFences : currentFences.get();
@@ -134,7 +137,8 @@ final class TransactionGuard {
         try {
             connection.rollback();
         } catch (SQLException refused) {
-            // JTA forbids the rollback and commits later, so this is the last chance to check the tokens.
+            // The rollback fails in a JTA transaction, which the transaction manager commits after the close. So this
+            // is the last chance to check the tokens.
             if (isTransactionManagedByApplication && !connection.isClosed()) {
                 verifyAndLockTokens(fences);
             }
@@ -278,9 +282,9 @@ final class TransactionGuard {
             throw writeOutsideTransactionError(null);
         }
         int fetchSize = statement.getFetchSize();
-        // The commit below closes the cursor, so the fetch size is temporarily set to 0, to load all rows. Leave it
-        // unchanged if it exceeds maxRows: the first fetch then gets all rows anyway, and drivers would refuse to
-        // restore that size.
+        // The commit below closes the cursor, so the fetch size is temporarily set to 0, to load all rows first. A
+        // fetch size above the statement's maxRows is left unchanged: the first fetch then gets all rows anyway, and
+        // drivers would refuse to restore such a size afterwards.
         boolean fetchesInParts = statement.getMaxRows() == 0 || fetchSize <= statement.getMaxRows();
         connection.setAutoCommit(false);
         try (FenceSession.SqlCleanup end = () -> {
@@ -314,8 +318,8 @@ final class TransactionGuard {
     }
 
     /**
-     * Records that a transaction has begun, under the thread's current fences. Throws if one is already open that began
-     * without some of these fences.
+     * Records that a transaction has begun, and which fencing tokens its commit must check: those that guard the
+     * current thread. If a transaction is already open, this throws unless it began under all of those tokens.
      */
     private void markTransactionBegun() throws SQLException {
         List<Fence> threadFences = currentFences.get();
