@@ -80,8 +80,8 @@ public final class MigratingLockProvider implements ExtensibleLockProvider {
         if (lockOfPreviousProvider.isEmpty()) {
             return Optional.empty();
         }
-        // Extend Holdfast's lock to restart its lockAtMostFor and lockAtLeastFor. They then begin later than those of
-        // the previous provider's lock, so Holdfast's lock is the last to become free.
+        // Extend Holdfast's lock to restart its lockAtMostFor and lockAtLeastFor timers. Both timers then start later
+        // than those of the previous provider's lock, so Holdfast's lock is the last to become free.
         Optional<SimpleLock> holdfastLock = provisional.get().extend(atMost, terms.getLockAtLeastFor());
         if (holdfastLock.isEmpty()) {
             LockException lost = new LockException("cannot lock " + terms.getName()
@@ -105,8 +105,9 @@ public final class MigratingLockProvider implements ExtensibleLockProvider {
     }
 
     /**
-     * Releases the previous provider's lock for a task that will not run. It first extends the lock, if that is
-     * supported, because only an extension can clear its {@code lockAtLeastFor}.
+     * Releases the previous provider's lock immediately, for a task that will not run. A plain unlock would keep it
+     * locked for {@code lockAtLeastFor}. So this first calls {@code extend} with a zero {@code lockAtLeastFor}, if the
+     * provider supports extensions.
      */
     private static void unlockPreviousProviderForSkippedTask(
             SimpleLock lockOfPreviousProvider, LockConfiguration config) {
