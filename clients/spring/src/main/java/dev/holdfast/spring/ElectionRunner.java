@@ -77,9 +77,11 @@ final class ElectionRunner implements SmartLifecycle {
     }
 
     /**
-     * Delays the first run of a scheduled task until this process first becomes the leader. Waits no longer than one
-     * lease duration from the start of the election, or one period of the task. It waits even if another pod holds the
-     * lock, because that pod's application may not have started yet, in which case that pod soon hands the lock over.
+     * Delays the first run of a scheduled task until this process first becomes the leader. The wait ends at the latest
+     * one lease duration after the election started, or after one period of the task, whichever comes first.
+     *
+     * <p>It waits even if another pod holds the lock. The sidecar of a pod whose application has not started yet can
+     * hold the lock, and soon hands it over.
      */
     void delayFirstScheduledRunUntilLeader(FirstRunTracker.FirstRun run) throws InterruptedException {
         long waitStartNanos = System.nanoTime();

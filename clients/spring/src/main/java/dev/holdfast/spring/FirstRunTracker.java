@@ -30,9 +30,9 @@ final class FirstRunTracker implements SmartInitializingSingleton {
     private static final Logger LOG = System.getLogger("dev.holdfast.spring.Schedules");
 
     /**
-     * A task with at least this period causes a warning, because each rollout restarts its schedule and can keep it
-     * from ever running. Applications are rarely deployed at shorter intervals than this, so a task with a shorter
-     * period is safe.
+     * The period of a scheduled task from which a warning is logged. Each rollout restarts the task's schedule, so a
+     * task may never run if rollouts are more frequent than its period. Shorter periods cause no warning, because
+     * applications are rarely deployed that often.
      */
     private static final Duration MIN_TASK_PERIOD_THAT_CAUSES_WARNING = Duration.ofHours(1);
 

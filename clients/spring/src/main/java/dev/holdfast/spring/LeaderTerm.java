@@ -129,8 +129,9 @@ final class LeaderTerm {
             try {
                 wait(ACTIVE_RUNS_CHECK_INTERVAL_MILLIS);
             } catch (InterruptedException e) {
-                // Keep waiting, because returning would let the next pod lead. If the interrupt was meant to stop the
-                // election, ElectionRunner repeats it.
+                // Ignore the interrupt and keep waiting, because returning would let the next pod lead while calls
+                // still run here. A request to stop the election is not lost: ElectionRunner.stop keeps interrupting
+                // this thread.
             }
         }
     }
