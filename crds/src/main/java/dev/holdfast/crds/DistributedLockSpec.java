@@ -405,9 +405,14 @@ public record DistributedLockSpec(
     }
 
     /**
-     * Returns the event until which a leader's pod counts as idle, and so hands the lock over to a pod that can work.
-     * The event is the application's first request for the lock or, if the lock has an exposure, the pod becoming
-     * ready. Empty unless the mode is Leader and {@code keepIdleHolder} is off.
+     * Returns the event that ends a pod's idle phase. An idle pod cannot do the leader's work yet, so if it holds the
+     * lock, it hands the lock over to a pod that can. The result is:
+     *
+     * <ul>
+     *   <li>empty if the mode is not Leader, or {@code keepIdleHolder} is true;
+     *   <li>{@code Ready}, the pod becoming ready, if the lock has an {@code exposure};
+     *   <li>otherwise {@code Asked}, the application's first request for the lock.
+     * </ul>
      */
     public Optional<LockFile.IdleUntil> idleUntil() {
         return mode != Mode.Leader || Boolean.TRUE.equals(keepIdleHolder)

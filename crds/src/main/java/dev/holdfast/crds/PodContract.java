@@ -1,8 +1,8 @@
 package dev.holdfast.crds;
 
 /**
- * A compatibility alias of {@link dev.holdfast.contract.PodContract}, which documents each member. New members are
- * added only there.
+ * A compatibility alias of {@link dev.holdfast.contract.PodContract}, which has the documentation of the declarations
+ * here. New declarations are added only there.
  */
 public final class PodContract {
 

@@ -198,9 +198,9 @@ public record RedisNodeSetSpec(
     public static final String DEFAULT_IMAGE = "valkey/valkey:8.1-alpine";
 
     /**
-     * The default image, including its registry. CRI-O requires the registry if a Kubernetes node searches several. To
-     * upgrade the default image, change this constant, because {@link #DEFAULT_IMAGE} is public API and must keep its
-     * value.
+     * The default Redis image, including its registry. CRI-O rejects an image name without a registry if it is
+     * configured with several search registries. To upgrade the default image, change this constant, because
+     * {@link #DEFAULT_IMAGE} is public API and must keep its value.
      */
     private static final String QUALIFIED_DEFAULT_IMAGE = "docker.io/" + DEFAULT_IMAGE;
 
