@@ -164,8 +164,9 @@ record DeclaredResources(List<DeclaredNodeSet> nodeSets, List<DeclaredLock> lock
     }
 
     /**
-     * Whether the resource was exported from a cluster, as its UID shows. Such a resource was not written for this
-     * command, so settings that work only in a cluster are replaced instead of rejected.
+     * Whether the resource has a {@code metadata.uid}, which shows that it was exported from a Kubernetes cluster. For
+     * such a resource, the launcher substitutes local Redis nodes for an external or missing node set, instead of
+     * reporting an error.
      */
     private static boolean isExportedFromCluster(YamlDocument document) {
         return !document.textAt("metadata.uid").isEmpty();

@@ -142,8 +142,8 @@ final class LocalCluster implements AutoCloseable {
 
     /**
      * Initializes the Redis nodes as a node set, using the same code as the operator. The nodes can grant locks at
-     * once, without the quarantine that follows a restart. That is safe, because they are new and no sidecar knows them
-     * yet.
+     * once, without the quarantine that follows a restart. They cannot have forgotten a lease, because they are new and
+     * no sidecar knows them yet.
      */
     private LockFile.Nodes initializeNodeSet(DeclaredNodeSet set, List<RedisServer> servers) throws LauncherException {
         var uid = UUID.randomUUID().toString();
@@ -194,9 +194,9 @@ final class LocalCluster implements AutoCloseable {
                                         lock.name(),
                                         lock.namespace(),
                                         requireNonNull(redisConnectionConfigByNodeSet.get(lock.nodeSet())))
-                                // These pods have no Service or readiness gate. So a pod counts as idle until its
-                                // application requests the lock, even if the lock is configured to wait for readiness
-                                // instead.
+                                // An idle pod hands the lock over to one that can work. Local pods have no Service or
+                                // readiness gate, so always count a pod as idle until its application requests the
+                                // lock, even if the lock's spec selects pod readiness instead.
                                 .withIdleUntil(lock.spec().idleUntil().map(_ -> LockFile.IdleUntil.Asked))
                                 .toJson());
             }

@@ -168,9 +168,9 @@ final class LockDiagnosis {
             return newPodVerdict(pod, PAUSED, "the lock is paused");
         }
         if (isShardsMode()) {
-            // The API does not report whether a pod has asked for shards. A pod that has asked gets a shard within
-            // seconds, unless every shard already belongs to a different pod. In any other case, assume that a pod
-            // without a shard has not asked.
+            // This pod has no shard, and the API does not report whether its application has asked for any. If every
+            // shard belongs to a different pod, there is none left for this one, so assume that it has asked. Otherwise
+            // assume that it has not, because it would have got a shard within seconds.
             return shardOwners.hasDistinctOwnerPerShard()
                     ? newPodVerdict(pod, READY, "takes part, and has no shard")
                     : newPodVerdict(
@@ -300,9 +300,9 @@ final class LockDiagnosis {
     }
 
     /**
-     * Whether a pod could have acquired the lock for at least the given time. That time starts {@code leaseDuration}
-     * plus {@code lockDelay} after the last term ended or the cluster started, because the lease of a crashed holder
-     * must expire first.
+     * Whether at least the given time has passed since the lock became free to acquire. The lock counts as free from
+     * {@code leaseDuration} plus {@code lockDelay} after the last term ended or the cluster started, because the lease
+     * of a crashed holder must expire first.
      */
     private boolean hasBeenAcquirableFor(Duration time) {
         return !now.isBefore(lastTermEndOrClusterStart

@@ -170,8 +170,8 @@ final class MutualExclusionMonitor implements AutoCloseable {
     }
 
     /**
-     * Whether the pod was killed or frozen before the validity in the given response ran out, and did not respond to
-     * any later request before that.
+     * Whether the pod was killed or frozen while the validity in the given response was still running, and this
+     * response was the pod's last one before the kill or freeze.
      */
     private boolean wasKilledOrFrozenWhileValid(Sample last, long validUntilNanos) {
         return killOrFreezeNanosByPod.getOrDefault(last.pod(), List.of()).stream()

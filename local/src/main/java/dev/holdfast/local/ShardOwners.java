@@ -49,8 +49,9 @@ record ShardOwners(int shardCount, List<ObservedTerm> currentTerms) {
     }
 
     /**
-     * Returns the shards that have lost their owner most often within {@link #FLAPPING_WINDOW}. Only shards that exceed
-     * the limit on owner changes or on owner crashes are considered.
+     * Returns the flapping shards that have lost their owner most often within {@link #FLAPPING_WINDOW}. A shard is
+     * flapping if it exceeds {@link #MAX_OWNER_CHANGES_PER_FLAPPING_WINDOW} or
+     * {@link #MAX_OWNER_CRASHES_PER_FLAPPING_WINDOW}.
      */
     FlappingShards findFlappingShards(List<ObservedTerm> terms, Instant now) {
         int[] losses = IntStream.range(0, shardCount)

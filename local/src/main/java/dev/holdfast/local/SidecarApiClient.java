@@ -112,8 +112,9 @@ record SidecarApiClient(int port) {
     }
 
     /**
-     * Reads a lock's state without side effects. In contrast, {@link #pollLock} makes the sidecar guarantee the lock to
-     * the caller for some time, and makes the pod ask for shards.
+     * Reads a lock's state without side effects. In contrast, the sidecar treats {@link #pollLock} as a request of the
+     * application: it keeps a lock that it holds for the validity in its response, and in mode Shards it registers the
+     * pod as a candidate for shards.
      */
     LockStateResponse readLockStateWithoutSideEffects(String lock, Duration timeout) throws IOException {
         return LockStateResponse.fromJson(JSON_MAPPER.readTree(send("/v1/locks/" + lock + "/status", null, timeout)));
