@@ -42,8 +42,9 @@ final class Priority {
     private final Runnable onPodConditionFlagsChanged;
 
     /**
-     * Whether the pod may lower its priority or hand over because its application crashes or does not request the lock.
-     * False with the start policy {@code WhenHeld}, because the containers would keep running after a hand-over.
+     * Whether the pod may lower its priority, or hand the lock over, when its application crashes or does not request
+     * the lock. False with the start policy {@code WhenHeld}: such an application need not poll the lock, so it would
+     * keep working after a hand-over.
      */
     private final boolean canApplicationLowerPriority;
 
@@ -122,8 +123,9 @@ final class Priority {
     }
 
     /**
-     * Hands the lock over if a waiting pod has a higher priority than an unreachable pod can have. Does nothing with
-     * the start policy {@code WhenHeld}.
+     * Hands the lock over while Kubernetes cannot reach this pod, provided that a waiting pod has a higher priority
+     * than {@link #maxPriorityWhileUnreachable}. Does nothing with the start policy {@code WhenHeld}, whose application
+     * would keep working after a hand-over.
      */
     synchronized void yieldToReachablePod() {
         if (canApplicationLowerPriority) {
@@ -135,9 +137,9 @@ final class Priority {
     }
 
     /**
-     * The highest priority that this pod can have while Kubernetes cannot reach it. Such a pod gets no Service traffic,
-     * so it counts as failing if the lock routes traffic to its holder ({@code exposure}). Otherwise it can still work,
-     * and counts as degraded, which ranks above idle.
+     * The highest priority that this pod can have while Kubernetes cannot reach it, and so sends it no Service traffic.
+     * That is {@code FAILING} if the lock depends on pod readiness, because it routes traffic to its holder
+     * ({@code exposure}). Otherwise the pod can still work, and the result is the higher priority {@code DEGRADED}.
      */
     private Standing maxPriorityWhileUnreachable() {
         return isIdlePriorityEndedBy(IdleUntil.Ready) ? Standing.FAILING : Standing.DEGRADED;
@@ -164,9 +166,9 @@ final class Priority {
     }
 
     /**
-     * Whether this pod's application keeps requesting the lock; always false unless the lock gives a pod the idle
-     * priority until its first request ({@link IdleUntil#Asked}). If true, a holder whose application has never
-     * requested the lock should hand it over to this pod.
+     * Whether this pod's application keeps requesting the lock, so that a holder whose application has never requested
+     * it should hand it over to this pod. Always false unless the lock is configured with {@link IdleUntil#Asked},
+     * which gives a pod a low priority until its application first requests the lock.
      */
     private boolean isApplicationWaitingForLock() {
         return isIdlePriorityEndedBy(IdleUntil.Asked) && workerReport.demand() == Demand.STEADY;

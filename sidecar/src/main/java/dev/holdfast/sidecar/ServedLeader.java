@@ -76,9 +76,14 @@ final class ServedLeader implements ServedLock {
     }
 
     /**
-     * Starts competing for the lock. If the lock has a health check, the pod first waits for that check to pass. It
-     * does not wait if the application starts only once the lock is held, or if a lease was resumed after a sidecar
-     * restart. In those cases, the application counts as healthy until the check reaches its failure threshold.
+     * Starts competing for the lock. If the lock has a health check, the pod normally competes only after that check
+     * has passed. In two cases it competes at once, and presumes the application healthy until the check reaches its
+     * failure threshold:
+     *
+     * <ul>
+     *   <li>The application starts only once the lock is held (start policy {@code WhenHeld}).
+     *   <li>This process has resumed the lock's lease after a sidecar restart.
+     * </ul>
      */
     @Override
     public synchronized void start() {
@@ -97,8 +102,9 @@ final class ServedLeader implements ServedLock {
     @Override
     public synchronized void applyConfigChange(LockConfig before, LockConfig updated) {
         config = updated;
-        // Pausing the lock does not make this pod hand it over. The operator sends a separate request for that, because
-        // only it knows when a hand-over would not just pass the lock to another pod.
+        // Pausing the lock only stops this pod from campaigning. If this pod holds the lock, the operator requests the
+        // hand-over separately. Only the operator knows when the pause has taken effect, so that no other pod can
+        // acquire the released lock.
         election.suspend(updated.suspend());
         preferenceRank.setPreferredLabels(updated.preferredLabels());
         priority.setEventThatEndsIdlePriority(updated.idleUntil());

@@ -177,8 +177,8 @@ record ServedLocks(List<ServedLock> all, Map<String, Redlock> enginesByNodeSetUi
     }
 
     /**
-     * Starts to hand over all locks and shards. The future completes when this pod is no longer listed in Redis as a
-     * member of any Shards lock.
+     * Starts to hand over all Leader locks and shards. The future completes when this pod has left the roster of every
+     * Shards lock. A roster is the list in Redis of the pods that share a lock's shards.
      */
     CompletableFuture<Void> stop(Consumer<Election> stopElection) {
         CompletableFuture<Void> gone = CompletableFuture.allOf(

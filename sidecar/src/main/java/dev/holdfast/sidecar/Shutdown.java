@@ -56,8 +56,8 @@ record Shutdown(
     private static final Duration REDIS_DRAIN_TIMEOUT = Duration.ofSeconds(2);
 
     /**
-     * How long shutdown waits for Redis to remove this pod from the member lists of its Shards locks. After a timeout,
-     * the pod's entries expire by themselves.
+     * How long shutdown waits for Redis to remove this pod from each shard roster, the list of the pods that share a
+     * Shards lock. After a timeout, the pod's roster entries expire by themselves.
      */
     private static final Duration SHARD_ROSTER_LEAVE_TIMEOUT = Duration.ofMillis(500);
 
@@ -138,10 +138,17 @@ record Shutdown(
     }
 
     /**
-     * Hands over all locks, shards and keys. If the API server reports that the application has exited, they are
-     * released at once, or after {@link #releaseDelayAfterApplicationExit} for a lock with a {@code lockDelay}. Otherwise this process
-     * keeps serving the application until its granted validity has ended and the kubelet has killed it. The leases in
-     * Redis are set to expire at the time of that kill, in case this process dies first.
+     * Hands over all locks, shards and keys at shutdown. When they are released depends on the application:
+     *
+     * <ul>
+     *   <li>If the API server reports that the application has exited, they are released at once. For a lock with a
+     *       {@code lockDelay}, the release first waits for {@link #releaseDelayAfterApplicationExit}.
+     *   <li>Otherwise this process keeps serving the application until the granted validity has ended and the kubelet
+     *       has killed the application. In case this process dies first, the leases in Redis are set to expire at the
+     *       time of that kill.
+     *   <li>If the granted validity outlasts the pod, this process may exit without releasing the leases; see
+     *       {@link #serveLastRequests}.
+     * </ul>
      */
     private void handOverAll(Tick sigtermAt) {
         CompletableFuture<Void> killed = new CompletableFuture<>();

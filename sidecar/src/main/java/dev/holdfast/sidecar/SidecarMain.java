@@ -111,10 +111,13 @@ public final class SidecarMain {
     private final ConfigWatch configWatch;
 
     /**
-     * The sidecar's own HTTP server, if hand-overs that the operator requests must wait; empty if they start at once.
-     * They must wait with the start policy {@code WhenHeld}, unless the kubelet stops the containers when the lock is
-     * lost. Only the application itself can then stop its work. So the server delays the hand-over until the
-     * application polls the lock or follows its events, and so would notice the loss.
+     * The sidecar's HTTP server, if it must delay the hand-overs that the operator requests; empty if they start at
+     * once. The server delays a hand-over until the application polls the lock or follows its events, and so would
+     * notice losing the lock.
+     *
+     * <p>The delay applies to a pod with the start policy {@code WhenHeld} and without {@code holdfast.dev/on-lost:
+     * Stop}. The containers of such a pod keep running without the lock, so only the application itself can stop its
+     * work.
      */
     private volatile Optional<ApiServer> httpServerThatDelaysHandOvers = Optional.empty();
 

@@ -28,9 +28,9 @@ final class UnreachableWatch {
     private static final Logger log = LoggerFactory.getLogger("kubernetes");
 
     /**
-     * How often a pod that the operator has marked as unreachable checks whether it still is, and offers its locks to
-     * other pods. The first offer also waits this long, which gives a pod that was only backing off time to resend its
-     * status to the API server.
+     * The interval at which a pod that the operator has marked as unreachable rereads that mark from Redis, and offers
+     * its locks to other pods. The first offer waits one interval too. A pod that was merely in the retry backoff of
+     * its status patches can reach the API server again in that time.
      */
     private static final long POLL_INTERVAL_NANOS = Duration.ofSeconds(1).toNanos();
 

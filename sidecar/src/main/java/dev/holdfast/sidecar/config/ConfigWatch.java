@@ -116,7 +116,8 @@ public final class ConfigWatch implements AutoCloseable {
 
     private void readLock(Path file, List<String> errors) {
         try {
-            // Reads the version before the file. If the file changes in between, the next poll reads it again.
+            // Read the file's attributes, such as its modification time, before its content. If the file changes in
+            // between, the next poll then sees new attributes, and reads the file again.
             FileVersion version = FileVersion.of(file);
             if (version.equals(lastReadVersionByFile.get(file))) {
                 return;

@@ -58,9 +58,13 @@ public record LockConfig(
     }
 
     /**
-     * Whether both configurations have the same Redis nodes and connection settings. Credentials and the CA may differ,
-     * because each new connection rereads them. The flag {@code external} may differ, because an upgrade or rollback of
-     * the operator changes it. The clusters that share the nodes may differ too.
+     * Whether both configurations have the same Redis nodes and connection settings. The comparison ignores:
+     *
+     * <ul>
+     *   <li>the credentials and which CA certificate is used, because each new connection rereads them
+     *   <li>the node set's flag {@code external}, because an upgrade or rollback of the operator changes it
+     *   <li>the list of Kubernetes clusters that share the Redis nodes
+     * </ul>
      */
     boolean hasSameRedisNodesAs(LockConfig other) {
         return nodeSet.name().equals(other.nodeSet.name())

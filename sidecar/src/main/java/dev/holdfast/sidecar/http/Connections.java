@@ -16,10 +16,15 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Limits the connections of one sidecar server, and its number of long polls and event streams. At a limit it closes
- * the oldest connection that is idle or has an incomplete request, so that no client can lock others out. At the
- * connection limit, one that the client has already half-closed goes first. If all other connections have a request in
- * progress, it closes the new one. Use it on the server's event loop only.
+ * Limits the connections of one sidecar server, and its number of long polls and event streams. Use it on the server's
+ * event loop only. To keep one client from locking others out, it closes a connection when a limit is exceeded:
+ *
+ * <ul>
+ *   <li>At the connection limit, it closes the least recently used connection whose request is not being processed, and
+ *       prefers one that the client has half-closed. That is the new connection if all others are busy.
+ *   <li>At the memory limit, it closes the connection that has buffered an incomplete request or an unread response for
+ *       the longest time.
+ * </ul>
  */
 final class Connections extends ConnectionLimiter<Connection> {
 

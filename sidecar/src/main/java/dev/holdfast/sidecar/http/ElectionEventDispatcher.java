@@ -44,8 +44,8 @@ final class ElectionEventDispatcher {
     }
 
     /**
-     * Runs the action that is pending from {@link #runWhenApplicationWatches}, if any. Call it for each request whose response tells
-     * the application whether it holds the lock.
+     * Runs the action that {@link #runWhenApplicationWatches} has deferred until the application's next request, if
+     * there is one. Call this method for each request whose response tells the application whether it holds the lock.
      */
     void onApplicationRequest() {
         Runnable waiting = actionToRunOnNextApplicationRequest.getAndSet(null);

@@ -18,8 +18,9 @@ import java.util.concurrent.ConcurrentHashMap;
 final class FrozenClientCanceller {
 
     /**
-     * The wait timeouts that select a try-lock, whose requests never need to be cancelled. A try-lock fails as soon as
-     * another request gets the key, so a frozen process cannot acquire the key repeatedly through them.
+     * The special values of an acquire request's wait timeout that make the request a try-lock. This class never
+     * cancels a try-lock, because a try-lock fails by itself as soon as another request gets the key. So a frozen
+     * process's try-locks cannot acquire the key one after another.
      */
     private static final Set<Duration> TRY_LOCK_WAIT_TIMEOUTS =
             Set.of(Duration.ZERO, Contender.WHILE_VANISHED, Contender.WHILE_OVERDUE);

@@ -57,8 +57,9 @@ record LeaderLock(
     }
 
     /**
-     * Whether the lock counts as held for a request without a worker id. During a hand-over, this is true only while
-     * such a request can still get validity. It is false while the hand-over merely waits for a worker to finish.
+     * Whether a request without a worker id is told that this pod holds the lock. Normally that is so whenever this pod
+     * leads. During a hand-over, it is so only while such a request is still granted validity, and not while the
+     * hand-over merely waits for a worker to finish.
      */
     boolean isHeldForRequestWithoutWorkerId() {
         return election.leadership() instanceof Leadership.Leading leading

@@ -107,8 +107,9 @@ final class LeaderRoutes {
     }
 
     /**
-     * Responds with whether a standby is waiting that could take over the work. A standby with the priority
-     * {@code IDLE} or worse does not count: its workers are gone, or its application has never requested the lock.
+     * Responds with whether a standby pod is waiting that could take over the work. Only a standby with a priority
+     * above {@code IDLE} counts. That excludes, for example, a pod whose workers are gone, or whose application has
+     * never requested the lock.
      */
     private static void handleHasStandbyRequest(Call call, LeaderLock lock) {
         RequestParams.parseQuery(call);

@@ -30,8 +30,9 @@ final class ShardEventSource implements EventStream.Source {
     }
 
     /**
-     * Returns the lock's current state. Each shard that newly becomes at risk of expiring gets an event of its own. So
-     * if nothing else has changed, the field {@code shard} names the next such shard.
+     * Returns the Shards lock's current state for the next server-sent event. Each shard whose lease is at risk of
+     * expiring is announced once, in a separate {@code at-risk} event. If no other event is due, the JSON field
+     * {@code shard} names the next at-risk shard that has not been announced yet.
      */
     @Override
     public State state(boolean willBeSent) {

@@ -23,9 +23,9 @@ import org.slf4j.LoggerFactory;
  * probes query it every second. Thread-safe.
  *
  * <p>The kubelet kills the containers at most {@code containerStopTimeout} after their last successful probe. So a
- * probe succeeds only if every lock is certain to stay held for that long. This needs no saved state, and is safe even
- * if the sidecar dies. The kubelet tolerates a few failed probes, so the application survives a sidecar restart or a
- * late renewal.
+ * probe succeeds only if every lock is certain to stay held for that long. The containers therefore stop before another
+ * pod gets a lock, even if the sidecar dies, and no saved state is needed. The kubelet tolerates a few failed probes,
+ * so the application survives a sidecar restart or a late lease renewal.
  */
 public final class StopOnLossGuard {
 

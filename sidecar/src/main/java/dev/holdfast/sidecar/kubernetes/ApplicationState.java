@@ -10,10 +10,10 @@ import java.util.Set;
 /**
  * The state of the application's containers, derived from this pod's status in the API server.
  *
- * @param hasStoppedForGood whether all containers have stopped for good, which is meaningful only after the sidecar has received
- *     SIGTERM. It is true if the status shows all containers as terminated. It is also true while the grace period
- *     lasts, by the API server's clock, because until then the kubelet stops the sidecar only after the application.
- *     When the grace period expires, it kills all containers together
+ * @param hasStoppedForGood whether all application containers have exited permanently; meaningful only after the
+ *     sidecar has received SIGTERM. True if the status shows them all as terminated. Also true if the pod's termination
+ *     grace period is still running by the API server's clock. During that period, the kubelet sends SIGTERM to the
+ *     sidecar only after the application has exited, whereas afterwards it kills all containers together
  * @param isDown whether no container is running, because each one is crashing, has terminated or cannot start
  * @param isInCrashLoopBackOff whether the application is down, and one container is also in {@code CrashLoopBackOff}
  */

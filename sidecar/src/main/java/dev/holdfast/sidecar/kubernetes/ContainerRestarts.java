@@ -45,9 +45,10 @@ public record ContainerRestarts(List<PreviousRun> previousRuns) {
     }
 
     /**
-     * Whether every container has restarted since {@code time}. The time must also fall within the previous run of at
-     * least one container. A key that was last used before those runs may come from an init container, which acquired
-     * it for the later containers.
+     * Whether every container has restarted since {@code time}, and at least one container's previous run was in
+     * progress at that time. Callers pass the time of a Mutex key's last use, to learn whether the key's holder has
+     * died. The second condition protects a key that an init container acquired for the application, before those runs
+     * began.
      */
     public boolean haveAllRestartedSince(Instant time) {
         return previousRuns.stream().allMatch(run -> run.hasRestartedSince(time))

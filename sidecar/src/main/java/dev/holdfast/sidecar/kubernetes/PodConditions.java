@@ -195,8 +195,9 @@ public final class PodConditions implements OwnPod {
         }
         flags.addAll(priorityFlags);
         if (election.isInLongBackoff()) {
-            // This pod has resigned, and will not try to acquire the lock for more than a second. With the flag, the
-            // operator would report as a problem that the application wants the lock and does not get it.
+            // This pod has resigned, and stays out of the election for more than a second. Drop the ASKING flag
+            // meanwhile. Otherwise the operator would report the problem that the application wants the lock and does
+            // not get it.
             flags.remove(Flag.ASKING);
         }
         return flags;

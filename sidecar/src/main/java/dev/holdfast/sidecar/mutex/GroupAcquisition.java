@@ -170,9 +170,9 @@ final class GroupAcquisition {
     }
 
     /**
-     * Stops waiting, and releases the keys acquired so far. The application never learned that it held them. So the
-     * release keeps any {@code lockDelay} that is left from a failed earlier holder, and the next holder still waits
-     * for it.
+     * Stops waiting, and releases the keys acquired so far. If a key's previous holder crashed and its
+     * {@code lockDelay} has not passed yet, the next holder must still wait for the rest of that delay. The release
+     * preserves the delay because this request's application never learned that it held the keys.
      */
     private void abort() {
         if (isFinished) {

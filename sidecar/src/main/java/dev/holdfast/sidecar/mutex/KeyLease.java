@@ -372,9 +372,10 @@ public final class KeyLease implements Grant {
     }
 
     /**
-     * Hands over a key after a sidecar restart if its caller may not know that it holds the key, and makes no request
-     * within one lease duration. Otherwise a key whose response was lost would be renewed forever. A caller that does
-     * use the key must make a request within that time, because no response guarantees the key for longer.
+     * After a sidecar restart, schedules the hand-over of a key whose caller may never have received the acquire
+     * response. The hand-over happens only if the caller sends no request within one lease duration. A caller that does
+     * use the key must send one by then, because no response guarantees the key for longer. Without this timer, a key
+     * that nobody knows about would be renewed forever.
      */
     private synchronized void scheduleHandOverIfCallerSendsNoRequest() {
         if (!isAcknowledgedByCaller && endReason == null) {
@@ -460,9 +461,9 @@ public final class KeyLease implements Grant {
             held = validFor().isPositive();
             boolean late = !held && (reason == EndReason.RELEASED || reason == EndReason.STOPPED);
             actualReason = late ? expiryReason() : reason;
-            // Stop saving the lease, so that the next process cannot resume a key whose end was reported. If the key
-            // stays locked after the release, keep saving: the engine then saves that lock period in place of the
-            // lease, and it must survive a restart.
+            // Remove the lease from the saved state, so that the next sidecar process cannot resume a key whose end was
+            // reported. The exception is a key that stays locked after its release (keepFor). The engine replaces that
+            // saved lease with the time for which the key stays locked, which must survive a restart.
             if (!keepsKeyLocked) {
                 lease.stopSaving();
             }

@@ -14,8 +14,8 @@ import java.util.Optional;
  * The state that a restarted sidecar needs to resume a key. The engine saves it as text with the lease.
  *
  * <p>After an in-place upgrade or rollback, another version of the sidecar reads it. The text consists of
- * {@code name=value} fields, and a reader ignores unknown fields. Change the version only if an older reader must not
- * resume the key.
+ * {@code name=value} fields, and a reader ignores unknown fields. Change {@link #FORMAT_VERSION} only if an older
+ * sidecar must not resume the key.
  *
  * @param options the options of the original request, which a retry must match
  * @param leaseDuration the time from {@code renewedAt} to the application's deadline

@@ -197,9 +197,11 @@ final class PodPriorityWatch implements PodWatch {
     }
 
     /**
-     * Offers the held locks to better candidates if this pod is failing, or is still starting after a grace period. The
-     * grace period keeps a new workload from moving its lock just because another pod starts slightly sooner. A
-     * terminating pod keeps its locks, because its application may need them to finish.
+     * Offers the held locks to waiting pods with a higher priority, if this pod is failing or slow to start. A pod is
+     * slow to start if it still has the priority {@code STARTING} after holding a lock for
+     * {@link ContainersPhase#MIN_UPTIME_TO_COUNT_AS_STABLE}, and its containers have not just started. That wait keeps
+     * a new workload from moving its lock just because another pod starts slightly sooner. A terminating pod keeps its
+     * locks, because its application may need them to finish.
      */
     private void yieldLocksIfPodIsFailingOrSlowToStart() {
         boolean isGracePeriodOver = containersPhase != ContainersPhase.JUST_STARTED

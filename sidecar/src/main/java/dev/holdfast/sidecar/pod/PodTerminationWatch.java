@@ -241,9 +241,14 @@ public final class PodTerminationWatch {
     }
 
     /**
-     * How long after SIGTERM the application may still send requests to the sidecar. Zero if the pod is terminating
-     * normally, without a forced deletion or an overrunning {@code preStop} hook, or is about to be evicted. Negative
-     * if the pod is not terminating.
+     * How long after the sidecar's SIGTERM the application may still send requests to it. The result is:
+     *
+     * <ul>
+     *   <li>positive if the pod was force-deleted, or if the application's {@code preStop} hook may outlast the pod's
+     *       termination grace period
+     *   <li>zero if the pod is terminating in any other way, or is about to be evicted
+     *   <li>negative if the pod is not terminating
+     * </ul>
      */
     public Duration servingTimeAfterSigterm() {
         return maxRuntimeAfterSigterm(true).minus(MAX_KILL_DELAY_AFTER_GRACE_PERIOD_OR_SIGTERM);

@@ -79,7 +79,10 @@ public sealed interface StartPolicy permits StartAlways, StartWhenHeld {
      */
     boolean isStartupFailure(Exception probeFailure);
 
-    /** The kind of this pod's Leader locks, which determines what happens to a term that has lost its worker. */
+    /**
+     * The rules by which this pod assigns the terms of its Leader locks to workers, {@code LEADER} or
+     * {@code WHEN_HELD}. They determine whether a term ends or continues when its worker is gone.
+     */
     WorkerCoordinator.LockKind leaderLockKind();
 
     /**

@@ -209,9 +209,12 @@ final class UnstartedHolderWatch implements PodWatch {
     }
 
     /**
-     * Completes the previous process's restart request: hands over if no container can start any more, and otherwise
-     * lets the pod start. It hands over only if the marker file could be deleted. A later process would otherwise read
-     * the old restart count from that file, and mistake a stale pod status for a current one.
+     * Decides what happens to the locks after the sidecar restart that the previous process requested. If the kubelet
+     * can no longer start any application container, it hands the locks over. Otherwise it keeps them, and lets the pod
+     * start.
+     *
+     * <p>It also keeps the locks if the marker file of the restart request cannot be deleted. A later sidecar process
+     * would read the old restart count from that file, and mistake a stale pod status for a current one.
      */
     private void handOverOrAllowStartAfterRequestedRestart(ContainerCreationGate containerCreationGate) {
         sidecarRestartCountWhenRestartWasRequested = OptionalInt.empty();

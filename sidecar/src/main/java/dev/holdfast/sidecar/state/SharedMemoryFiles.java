@@ -34,7 +34,11 @@ record SharedMemoryFiles(Path directory, String podUid) {
      */
     private static final int FILE_BYTES_RESERVED_PER_LEASE = 2 << 10;
 
-    /** Extra space for leases on more than three external Redis nodes, and for the second copy that a write needs. */
+    /**
+     * The bytes that the lease file has in addition to {@link #FILE_BYTES_RESERVED_PER_LEASE} for each lease. They make
+     * room for the larger entries of leases on more than three external Redis nodes, and for the second copy of an
+     * entry that exists while it is being rewritten.
+     */
     private static final int LEASE_FILE_SPARE_BYTES = 62 << 10;
 
     private static final int MAX_LEASE_FILE_BYTES = 4 << 20;

@@ -31,8 +31,9 @@ public final class WorkerHistoryStore {
     private static final int MAX_FILE_BYTES = 64 << 10;
 
     /**
-     * Marks a lock whose workers all ran with {@code --once}. The lock gets a second line with this suffix, which
-     * version 0.0.5 harmlessly reads as the name of another lock.
+     * The suffix that marks, in the history file, a lock whose workers were all {@code holdfast-run --once}. Such a
+     * lock has two lines: its name, and its name with this suffix. Sidecar version 0.0.5 does not know the suffix, and
+     * harmlessly reads the second line as the name of another lock.
      */
     private static final String RUN_ONCE_LINE_SUFFIX = " once";
 

@@ -30,7 +30,7 @@ sealed interface AssignmentPolicy permits LeaderAssignmentPolicy, WhenHeldAssign
 
     /**
      * Whether the polling worker may continue a term, with the same fencing token, after the validity of the term's
-     * worker has run out. The replacement of a crashed worker does not need this permission.
+     * worker has run out. The coordinator does not consult this rule for a new worker that replaces a crashed one.
      */
     default boolean mayContinueTermAfterValidityEnded(
             WorkerCoordinator workerCoordinator, TermAssignment assignment, PollRequest pollRequest) {

@@ -26,9 +26,17 @@ final class ShardAssignmentPolicy implements AssignmentPolicy {
     }
 
     /**
-     * Stops extending a shard's validity if its worker has not started on it, and is stuck in the work of an earlier
-     * term. The shard then expires and moves to another pod. This applies only if another pod accepts shards. A pod
-     * with a stuck worker normally declines new shards, but it may have accepted this one at a time when no other pod
+     * Returns false for a shard whose worker is too stuck to start on it, so that the shard expires and moves to
+     * another pod. That requires all of the following:
+     *
+     * <ul>
+     *   <li>The worker is stuck in the work of an earlier term, which has ended.
+     *   <li>The worker has not started on this shard within
+     *       {@link WorkerCoordinator#WORKER_RESPONSE_GRACE_PERIOD_NANOS}.
+     *   <li>Another pod accepts shards.
+     * </ul>
+     *
+     * <p>A pod with a stuck worker normally declines new shards. It may have accepted this one while no other pod
      * accepted any.
      */
     @Override
@@ -53,7 +61,8 @@ final class ShardAssignmentPolicy implements AssignmentPolicy {
     }
 
     /**
-     * Hands over all shards by leaving the group of pods that share them, unless this pod is the group's only member.
+     * Hands over all shards by leaving the shard roster, the list in Redis of the pods that share them. Does nothing if
+     * no other pod is in the roster.
      */
     @Override
     public void offerWorkerlessTermToOtherPods(WorkerCoordinator workerCoordinator, TermAssignment assignment) {

@@ -15,8 +15,9 @@ import java.util.stream.Stream;
 final class ShardBackOff {
 
     /**
-     * The length of the first backoff. It is also how long a shard failure counts as recent, and how long a shard must
-     * run before its next failure no longer counts as a repeat.
+     * The initial length of the exponential backoff during which this pod leaves the shards to other pods. The same
+     * duration also defines a recent shard failure, and how long the pod reports itself as failing. A shard that fails
+     * again counts as a repeated failure only if it has run for less than this time.
      */
     private static final long MIN_BACKOFF_NANOS = Duration.ofMinutes(1).toNanos();
 
@@ -199,9 +200,16 @@ final class ShardBackOff {
     }
 
     /**
-     * Ends the failure report and the no-worker backoff when they no longer apply. The pod stops reporting itself as
-     * failing once that period is over. A backoff for lack of a worker ends as soon as the pod has a worker, or no
-     * other pod shares the shards. Returns whether that backoff is still running.
+     * Ends each of these two temporary states if it no longer applies:
+     *
+     * <ul>
+     *   <li>Reporting to the other pods that most of this pod's shards fail. That ends at
+     *       {@link #reportAsFailingUntilNanos}.
+     *   <li>Staying out of the shard roster for lack of a worker. That ends early if this pod has a worker again, or if
+     *       no other pod shares the shards.
+     * </ul>
+     *
+     * @return whether this pod still stays out of the roster for lack of a worker
      */
     boolean update(boolean hasWorker) {
         if (reportAsFailingUntilNanos != 0 && host.now() >= reportAsFailingUntilNanos) {

@@ -492,8 +492,9 @@ public class WorkerCoordinator {
     }
 
     /**
-     * Records that a worker's connection has closed. If it was the last one, and the sidecar did not close it, the
-     * worker is forgotten and a new worker may continue its terms, except in a crash loop.
+     * Records that a worker's connection has closed. If the worker itself has closed its last open connection, its work
+     * has ended. The worker is then forgotten, and a new worker may continue its terms, unless this pod's workers are
+     * in a crash loop.
      */
     public void onDisconnected(String id, DisconnectCause cause) {
         if (--getOrCreateWorker(id).openConnections == 0 && cause != DisconnectCause.BY_SIDECAR) {

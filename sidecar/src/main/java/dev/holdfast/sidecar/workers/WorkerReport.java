@@ -41,9 +41,14 @@ public record WorkerReport(
          */
         WORKERS_GONE_SEEKING_STANDBY,
         /**
-         * All workers have exited or are unresponsive. This pod is not looking for a standby pod: it does not hold the
-         * lock, or its last check found none. It also never looks for one for a Shards lock, or with the start policy
-         * {@code WhenHeld}.
+         * All workers have exited or are unresponsive, and this pod is not looking for a standby pod to take over. One
+         * of the following applies:
+         *
+         * <ul>
+         *   <li>This pod does not hold the lock.
+         *   <li>The last check found no standby pod.
+         *   <li>The lock is a Shards lock, or the pod has the start policy {@code WhenHeld}.
+         * </ul>
          */
         WORKERS_GONE
     }
