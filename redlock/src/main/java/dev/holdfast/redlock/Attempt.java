@@ -280,8 +280,9 @@ final class Attempt {
     }
 
     /**
-     * Commits the fencing token on the node, unless the node has already granted exactly that token. A node that
-     * granted a greater one cannot store it.
+     * Makes a node that has granted the lock store the chosen fencing token. A commit request is sent only if the node
+     * granted a smaller token. A node that granted the same token counts as committed. A node that granted a greater
+     * token cannot store the chosen one, and does not count towards the quorum.
      */
     private void commitTokenOnNode(int node) {
         if (grantedTokens[node] == chosenFencingToken) {

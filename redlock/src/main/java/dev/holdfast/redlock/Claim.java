@@ -167,8 +167,9 @@ final class Claim {
     }
 
     /**
-     * Cancels the acknowledgements of external Redis servers that have been replaced, according to the member list that
-     * came with this voter's reply. Returns whether there were any.
+     * Cancels the acknowledgements of external Redis servers that have been replaced. The voter's reply lists which
+     * server belongs at each node index, and an acknowledgement from a server that this list disputes is cancelled.
+     * Returns whether any was cancelled.
      */
     private boolean cancelVotesOfReplacedServers(
             Voter voter, @Nullable Acknowledgement[] acknowledgementsByNode, Tick now) {
@@ -188,10 +189,16 @@ final class Claim {
     }
 
     /**
-     * Whether the vote of {@code server} must be ignored, because another voting server, {@code witness}, lists a
-     * different member for its node index. That does not apply if the witness lists an older member and has itself been
-     * replaced, so that its list is merely outdated, or if it lists no members because an older version of Holdfast let
-     * it vote.
+     * Whether the vote of the external Redis server {@code server} must be ignored because of what another voter,
+     * {@code witness}, reports. Each server stores a member list, which names the server that belongs at each node
+     * index. The vote is ignored if the witness's list names a different server at the index of {@code server}, except
+     * in two cases:
+     *
+     * <ul>
+     *   <li>The witness's entry for that index has a smaller membership epoch, and the witness has itself been
+     *       replaced.
+     *   <li>The witness has no member list, because it began to vote under an older version of Holdfast.
+     * </ul>
      */
     private boolean doesOtherVoterDisputeServer(@Nullable Voter witness, @Nullable Voter server) {
         if (witness == null || server == null || witness.place() == server.place()) {
@@ -299,8 +306,8 @@ final class Claim {
     }
 
     /**
-     * Runs a task at once if a quorum has confirmed the release, and otherwise after one lease duration. From then on,
-     * a restarted process would not need to repeat the release.
+     * Runs a task when a restarted process would no longer need to repeat this claim's release: at once if
+     * {@code isConfirmed} says that a quorum has confirmed the release, and otherwise after one lease duration.
      */
     void runWhenReleaseConfirmedOrLeaseExpired(boolean isConfirmed, Runnable task) {
         if (isConfirmed) {

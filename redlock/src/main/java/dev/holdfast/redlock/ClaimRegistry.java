@@ -51,8 +51,8 @@ final class ClaimRegistry {
      */
     private final Map<String, Boolean> ungracefullyReleasedAttemptIds = new LruMap<>(1024);
     /**
-     * The attempt ids of the leases that this process has resumed from an earlier process. It must not release any
-     * other attempt of that process, because an application may still rely on it.
+     * The attempt ids of the leases that an earlier process saved and this process has resumed. Of the earlier
+     * process's lock records in Redis, only these may be released, because an application may still rely on the others.
      */
     private final Set<String> resumedAttemptIds = new HashSet<>(0);
     /**
@@ -117,8 +117,8 @@ final class ClaimRegistry {
     }
 
     /**
-     * Returns a dummy waiter id, whose rank in a lock's queue is the number of waiters ahead of this position. It
-     * contains no holder name, so a release never reserves the lock for it.
+     * Returns a dummy waiter id for counting the waiters ahead of a queue position: Redis reports that count as the
+     * id's rank in a lock's queue. The id contains no holder name, so a release never reserves the lock for it.
      */
     String dummyWaiterIdForRankQuery(long queuePosition) {
         return zeroPad(queuePosition) + '.' + processId;
@@ -217,7 +217,10 @@ final class ClaimRegistry {
         return release.isPresent();
     }
 
-    /** Builds a release for an ended attempt of this process that has no pending retry; empty for any other attempt. */
+    /**
+     * Builds a release request for a lock record that one of this process's ended attempts left in Redis. Empty if the
+     * attempt belongs to another process, has not been released yet, or was left for the next process to resume.
+     */
     private Optional<Request> buildReleaseForOwnEndedAttempt(Lock lock, int slot, String id) {
         boolean isOwn = id.startsWith(processId) || resumedAttemptIds.contains(id);
         if (!isOwn || unreleasedAttemptIds.contains(id) || attemptIdsToResumeAfterRestart.contains(id)) {

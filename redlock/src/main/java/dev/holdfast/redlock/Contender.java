@@ -160,9 +160,9 @@ public final class Contender {
     }
 
     /**
-     * Returns the lock's holder as last reported by a quorum of nodes, or one of them if there are several. It never
-     * returns this process's own name, because the nodes may still show the lease of an earlier process in this pod, or
-     * a lease that the caller has not received yet.
+     * Returns the lock's holder as last reported by a quorum of nodes, or one of the holders if there are several. A
+     * holder with this process's own name is never returned. Such a record in Redis may belong to an earlier process in
+     * this pod, or to a lease that the caller has not received yet.
      */
     public Optional<Holder> holder() {
         return slotContenders.stream()
@@ -172,8 +172,9 @@ public final class Contender {
     }
 
     /**
-     * Whether this contender is waiting and could acquire the lock now, ignoring any backoff. If there is also a
-     * {@link #holder}, the lock has several slots, or that holder has not renewed for a whole lease.
+     * Whether this contender is waiting and could acquire the lock now, ignoring any backoff. This can be true while
+     * {@link #holder} is present: either another slot of the lock is free, or the holder has not renewed for a whole
+     * lease.
      *
      * @hidden
      */

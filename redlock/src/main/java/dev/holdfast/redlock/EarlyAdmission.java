@@ -27,11 +27,11 @@ public interface EarlyAdmission {
     CompletionStage<Boolean> mayUseClock(Duration watchedFor);
 
     /**
-     * An upper limit for the leases in use. A Redis node that has lost its data must stay in quarantine for at least
-     * this long.
+     * An upper limit for the duration of all leases in use. A Redis node that has lost its data must not vote for at
+     * least this long (its quarantine), so that every lease that it has forgotten expires first.
      *
-     * @param duration the longest quarantine that any lease, including its {@code lockDelay}, or any roster entry has
-     *     needed
+     * @param duration the longest quarantine that any lease, including its {@code lockDelay}, or any {@link Roster}
+     *     entry has needed
      * @param alsoByClock whether {@link #mayUseClock} could return true, so that it is worth calling
      * @hidden
      */

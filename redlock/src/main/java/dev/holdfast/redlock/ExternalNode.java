@@ -61,16 +61,17 @@ public interface ExternalNode extends LockNode {
     }
 
     /**
-     * A status probe, which also reports to the server which servers the sender can reach.
+     * A request for the status of one external Redis server. It also reports which of the node set's servers the
+     * sending process can reach, so that a server that is still in use is not replaced.
      *
      * @param nonce as in {@link Request.Status}
      * @param afresh whether the probe needs a new connection. Otherwise it reuses that of the last probe
-     * @param reached for each node index, the generation of the member that the sender reaches, or {@link #NOBODY}. If
-     *     the server records that member, it marks it as in use
-     * @param inUseMillis how long those members stay marked as in use
-     * @param signature identifies all servers that the sender reaches; empty if one did not respond. The server stores
-     *     it for the sender's cluster
-     * @param clusters all clusters that share the set, beginning with that of the sender
+     * @param reached for each node index, the generation (the id of a server and its data) that the sender reaches
+     *     there, or {@link #NOBODY}. The probed server marks the matching entries of its member list as in use
+     * @param inUseMillis how long those entries stay marked as in use
+     * @param signature a fingerprint of all servers that the sender reaches; empty if one did not respond. The probed
+     *     server stores it for the sender's Kubernetes cluster
+     * @param clusters all Kubernetes clusters that share the node set, beginning with that of the sender
      * @hidden
      */
     record Look(
@@ -82,7 +83,8 @@ public interface ExternalNode extends LockNode {
             List<String> clusters) {
 
         /**
-         * The value in {@code reached} for a node index at which the sender reaches no member.
+         * The value in {@code reached} for a node index at which the sender reaches no Redis server, or only one that
+         * is not accepted as that node.
          *
          * @hidden
          */
@@ -144,18 +146,20 @@ public interface ExternalNode extends LockNode {
     sealed interface Change {
 
         /**
-         * Writes a newer server into the member list at a node index, by compare-and-set against the expected member.
-         * The change is refused if some process has recently used the old member. A server that may vote also refuses
-         * to change its own entry.
+         * Updates one entry of a Redis server's member list, which names the server that belongs at each node index. It
+         * is a compare-and-set: the entry at index {@code place} changes from {@code expected} to the newer
+         * {@code member}. The receiving server also refuses the change if some process has recently used the expected
+         * server, or if the entry is its own and it has the right to vote.
          *
          * @hidden
          */
         record Enter(int place, Member expected, Member member) implements Change {}
 
         /**
-         * Ends the server's quarantine so that it may vote, provided that its member list still equals the expected
-         * one. The server also copies each inherited member that is newer than the one in its own list. It takes over
-         * the duty of the server that it replaces to report those members.
+         * Ends a Redis server's quarantine so that it may vote, provided that its member list (the server that belongs
+         * at each node index) still equals {@code expected}. The server also copies each entry of {@code inherited}
+         * that is newer than its own entry for that index. It thereby keeps reporting the replacements that its
+         * predecessor had recorded.
          *
          * @hidden
          */

@@ -103,10 +103,11 @@ public final class Lease implements AutoCloseable {
     }
 
     /**
-     * Lets the application rely on the lock for this entire time, even if the lease currently has less time left. The
-     * excess is safe only if later renewals succeed.
+     * Lets the application rely on the lock for this entire time, even if the lease in Redis currently has less time
+     * left. Beyond the current lease, mutual exclusion holds only if later renewals succeed.
      *
-     * @return false if a hand-over has begun, or if the lease {@linkplain Redlock#expireAfter expires} sooner
+     * @return false if a hand-over has begun, if the lease has ended or was left to the next process, or if it
+     *     {@linkplain Redlock#expireAfter expires} sooner
      * @hidden
      */
     public boolean promiseAll(Duration time) {

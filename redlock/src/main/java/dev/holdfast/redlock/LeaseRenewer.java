@@ -71,7 +71,7 @@ final class LeaseRenewer {
                 engine.batcher.newBatchableTask(round -> checkDeadlinesAndRenewIfDue(engine.now(), round));
     }
 
-    /** Whether the lease has expired, or has too little time left to be continued. */
+    /** Whether the lease has expired, or will expire within {@link #EARLY_LOSS_REPORT_MARGIN_NANOS}. */
     static boolean hasExpired(Engine engine, LeaseState state, Tick now) {
         return !engine.rules.mayStillRenew(state.remainingNanos(now) - EARLY_LOSS_REPORT_MARGIN_NANOS);
     }
@@ -235,8 +235,10 @@ final class LeaseRenewer {
     }
 
     /**
-     * Selects the nodes to renew: all for a periodic renewal, and otherwise only those that missed the last one. A
-     * reply that is merely slow causes no retry, because that would triple the renewals of a process that lacks CPU.
+     * Selects the Redis nodes to send a renewal to: all of them for a periodic renewal, and otherwise only those that
+     * have not acknowledged the last one. A node with a renewal still in flight gets no retry, because on a CPU-starved
+     * process such retries would triple the requests. That restriction does not apply until a resumed lease has been
+     * renewed once.
      */
     private BitSet nodesToRenew(Tick now, @Nullable Batch round) {
         BitSet nodes = new BitSet();

@@ -14,9 +14,12 @@ import java.util.SequencedSet;
 final class LocalWaitQueue {
 
     /**
-     * How many of a process's waiters for one slot join the queue on the Redis nodes. Other processes must be able to
-     * see that more waiters follow, even while one of these is acquiring the lock. The value must therefore exceed
-     * {@link QueuedWaiter#ESTIMATED_QUEUE_RANK_THAT_TRIGGERS_POLL} by two.
+     * How many of a process's waiters for one slot join the queue on the Redis nodes. The rest wait only in memory,
+     * where other processes cannot see them.
+     *
+     * <p>The value must exceed {@link QueuedWaiter#ESTIMATED_QUEUE_RANK_THAT_TRIGGERS_POLL} by at least two. A waiter
+     * of another process that polls for its rank then still sees this process's waiters ahead of it, even while one of
+     * them is acquiring the lock.
      */
     static final int MAX_WAITERS_IN_REDIS_QUEUE = 4;
 

@@ -109,11 +109,15 @@ public record Lock(
     }
 
     /**
-     * The TTL of this lock's entry on the Redis nodes after a release, in milliseconds; 0 means no expiry. Unless the
-     * lock is permanent, the TTL is short after a graceful release. The entry then holds only a brief reservation and
-     * the last fencing token, and a node without the entry continues from its greatest token of any lock. After any
-     * other release the normal TTL applies, because the entry may record that the next holder must wait for
-     * {@code lockDelay}.
+     * The TTL of this lock's entry on the Redis nodes after a release, in milliseconds; 0 means no expiry.
+     *
+     * <ul>
+     *   <li>A permanent lock's entry never expires.
+     *   <li>After a graceful release, the TTL is short. Fencing tokens keep increasing without the entry, because the
+     *       node then continues from its greatest token of any lock.
+     *   <li>After any other release, the normal TTL applies, because the entry may record that the next holder must
+     *       wait for {@code lockDelay}.
+     * </ul>
      */
     long entryTtlMillis(Departure departure) {
         return permanent || departure != Departure.IN_ORDER ? entryTtlMillis() : RELEASED_ENTRY_TTL_MILLIS;

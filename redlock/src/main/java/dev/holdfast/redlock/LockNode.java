@@ -27,8 +27,8 @@ public interface LockNode extends AutoCloseable {
     void flush();
 
     /**
-     * Whether any request may have been sent to the node since this time. If not, no request that has failed since then
-     * can still arrive there.
+     * Whether any request may have been sent to the node since this time. False means that a request that was queued
+     * since then and has failed never left this process, so the node cannot execute it later.
      */
     default boolean hasSentSince(Tick time) {
         return true;

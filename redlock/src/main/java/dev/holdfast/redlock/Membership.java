@@ -136,10 +136,14 @@ final class Membership {
     }
 
     /**
-     * Handles a server that has left quarantine, but is missing from the member list of some other server. If enough
-     * voters list it, it is added to the remaining lists. Otherwise it loses its right to vote, and must join as a new
-     * server. That step waits until the other nodes have been probed again, because one of them may only have been
-     * restarting with its data.
+     * Resolves the case that a Redis server has left quarantine, but some other server's member list does not name it.
+     *
+     * <ul>
+     *   <li>If enough voters list the server, it is added to the remaining lists.
+     *   <li>If the server has been replaced, or all nodes have responded and too few list it, it is expelled: it loses
+     *       its vote, and must join as a new server. The expulsion waits until the other nodes have been probed again,
+     *       because one of them may only have been restarting with its data.
+     * </ul>
      */
     private void confirmOrExpelDisputedServer(Voter server, Sights sights) {
         long disputedFor = engine.now().leastSince(nodeStates.get(server.place()).membershipDisputeStartedAt);
@@ -215,8 +219,9 @@ final class Membership {
     }
 
     /**
-     * Returns the member list entry that the new server should get. Empty if another server lists a member that may
-     * have joined after this server was probed, in which case the probe result may be outdated.
+     * Returns the join state of the new Redis server at this node index, including the entry that it should get in the
+     * servers' member lists. Empty if those lists already name another server that may have joined at this index after
+     * the last probe was sent, because the probed server may no longer be at the address.
      */
     private Optional<JoiningServer> findOrCreateJoiningServer(int node, Reply.Forgotten loss, Sights sights) {
         NodeState nodeState = nodeStates.get(node);
@@ -242,8 +247,8 @@ final class Membership {
     }
 
     /**
-     * Makes each responding server record this member for the node index, unless it already has that epoch or a later
-     * one.
+     * Writes {@code member} into the member list of each responding Redis server, as the server that belongs at this
+     * node index. Skips a list whose entry for that index already has the same or a later epoch (version number).
      */
     private void recordMemberOnServers(int nodeIndex, Member member, Sights sights) {
         for (int node = 0; node < nodeStates.size(); node++) {
@@ -285,9 +290,9 @@ final class Membership {
     }
 
     /**
-     * Tracks since when all servers and clusters have agreed on the members, which starts the quarantine of a new node
-     * set. A probe without a response does not reset that time: membership epochs never decrease, so the members cannot
-     * change and change back unnoticed.
+     * Tracks since when all Redis servers and all Kubernetes clusters have agreed on which servers form the node set.
+     * The quarantine of a new node set counts from that time. An unanswered probe does not reset the time: the epochs
+     * (version numbers) in the member lists never decrease, so a list cannot change and change back unnoticed.
      */
     private void updateBootstrapAgreement(Sights sights) {
         boolean isAnyRefused =
@@ -376,9 +381,9 @@ final class Membership {
 
         private String serversFingerprintOfLastProbe = "";
         /**
-         * The latest membership epoch of this node index that this process knew when it sent the last probe. The epoch
-         * increases with each new server. So the server that answered the probe was at the address after the member of
-         * this epoch had been recorded.
+         * The greatest membership epoch of this node index that this process knew when it sent the last probe. The
+         * epoch increases whenever a new Redis server takes the index. A server with a greater epoch may have joined
+         * after the probe, which makes the probe's result stale.
          */
         private long membershipEpochBeforeProbe;
 

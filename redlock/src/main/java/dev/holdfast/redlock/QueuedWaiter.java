@@ -52,12 +52,14 @@ final class QueuedWaiter implements LocalWaitQueue.Waiter {
     /** Nodes remove a waiter from the queue after it has missed this many polls. */
     private static final int MISSED_POLLS_UNTIL_QUEUE_ENTRY_EXPIRES = 3;
 
-    /** The poll interval grows by one base interval for each group of this many waiters ahead. */
+    /**
+     * The poll interval grows by {@link LeaseTiming#pollEvery} for each group of this many waiters ahead in the queue.
+     */
     private static final int WAITERS_PER_EXTRA_POLL_INTERVAL = 32;
 
     /**
-     * How many base intervals may be added to the poll interval when the waiter is far back in the queue, or when the
-     * nodes are congested.
+     * How many times {@link LeaseTiming#pollEvery} may be added to the poll interval when the waiter is far back in the
+     * queue, or when the Redis nodes are congested.
      */
     private static final int MAX_EXTRA_POLL_INTERVALS = 7;
 
@@ -283,9 +285,10 @@ final class QueuedWaiter implements LocalWaitQueue.Waiter {
     }
 
     /**
-     * Called when the waiter moves forward in the queue. If it is far back and the queue moves so fast that one poll
-     * can replace the notifications of two hand-overs, it unsubscribes and polls instead. It does so only if it is the
-     * process's only waiter for the slot, because the others would keep the shared subscription open.
+     * Called when the waiter moves forward in the queue. A waiter that is far back in a fast-moving queue unsubscribes
+     * from the lock's notifications and polls instead, because one poll then replaces the notifications of at least two
+     * hand-overs. The waiter stays subscribed if it is a try-lock, if it yields to higher-priority waiters, or if this
+     * process has other waiters for the slot, which would keep the shared subscription open anyway.
      */
     private void onMovedUpInQueue() {
         Tick now = engine.now();

@@ -24,8 +24,8 @@ final class RecordWatch {
     private final @Nullable Tick[] lastReportedAt;
 
     /**
-     * The holder's last observed renewal happened after this time, which is when the node last showed the previous
-     * record. Null if no renewal was observed.
+     * A lower bound for the time of the holder's last observed renewal: when the Redis node that reported the renewal
+     * last showed the record from before it. Null if no renewal was observed.
      */
     private @Nullable Tick earliestPossibleLastRenewalTime;
 

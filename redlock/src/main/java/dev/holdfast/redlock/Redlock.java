@@ -272,8 +272,8 @@ public final class Redlock implements AutoCloseable {
 
     /**
      * Finds the holder name of the first waiter for this slot whose application is requesting the lock, if a quorum of
-     * nodes shows one. A queue of a thousand waiters or more is not listed: any waiter with a priority above idle then
-     * counts, and the name is the empty string.
+     * nodes shows one. A queue of a thousand waiters or more is too long to search. The result is then the empty string
+     * if any waiter has a higher priority than {@link Standing#IDLE}, and otherwise absent.
      *
      * @hidden
      */
@@ -312,10 +312,12 @@ public final class Redlock implements AutoCloseable {
     }
 
     /**
-     * Announces that this process may be killed after this time, so that the next holder need not wait for a whole
-     * lease. Each lease then expires half a second after that time or after the validity that it has granted so far,
-     * whichever is later. Release it before then, or it counts as lost. Each call writes the remaining time to the
-     * nodes again, and can only move the expiry earlier. Never blocks.
+     * Announces that this process may be killed after this time, and shortens its leases in Redis so that the next
+     * holder need not wait for a whole lease. Never blocks.
+     *
+     * <p>Each lease then expires half a second after the later of two times: the announced time, and the end of the
+     * validity already granted to the application. A lease that is not released before its expiry counts as lost. Each
+     * call writes the remaining time to the nodes again, and can only move the expiry earlier.
      *
      * @hidden
      */

@@ -1,10 +1,10 @@
 package dev.holdfast.redlock;
 
 /**
- * Encodes the wall time of a holder's last renewal in the sequence number of its record, which has no field for that
- * time. A fencing token is roughly the wall time of the acquisition, and sequence numbers only need to increase. So
- * each renewal skips to a sequence number that encodes the time since the token. This only affects who waits, never who
- * holds the lock.
+ * Encodes the wall time of a holder's last renewal in the sequence number of the lock record in Redis, because the
+ * record has no field for that time. Sequence numbers only need to increase, so each renewal skips to a number that
+ * encodes the time since the acquisition. A reader adds that time to the fencing token, which is roughly the wall time
+ * of the acquisition. The result only decides whether a try-lock waits, so mutual exclusion does not depend on it.
  */
 final class RenewalTime {
 

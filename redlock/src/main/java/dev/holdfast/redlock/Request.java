@@ -88,11 +88,12 @@ public sealed interface Request {
      * Releases the lock on this node if the attempt holds it.
      *
      * @param departure whether the next holder waits for {@code lockDelay}
-     * @param successor the holder for whose waiter the node reserves the lock, if there is such a waiter; empty for
-     *     none
+     * @param successor the name of the holder for which the node reserves the lock, provided that it is waiting in the
+     *     queue; empty for none
      * @param reserveMillis how long other clients must watch the reservation before they may take the lock
-     * @param token the lease's fencing token, or 0 if the sender knows none. A graceful release clears the dirty flag
-     *     of a crashed holder only if that holder's token is not greater
+     * @param token the lease's fencing token, or 0 if the sender knows none. After a holder has crashed, the node flags
+     *     the lock so that the next holder waits for {@code lockDelay}. A graceful release clears that flag only if its
+     *     token is at least the crashed holder's
      * @hidden
      */
     record Release(

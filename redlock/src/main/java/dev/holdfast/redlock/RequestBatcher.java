@@ -31,9 +31,11 @@ final class RequestBatcher {
     static final int MAX_BATCH_SIZE = 64;
 
     /**
-     * To join a batch, a renewal or a poll may run early by at most its period divided by this number. The result must
-     * be less than a third of the period. Otherwise, if a node misses an early renewal, its last acknowledgement would
-     * still look recent at the first retry, and the retry would skip it.
+     * Limits how early a renewal or a poll may run to join a batch: by at most its period divided by this number.
+     *
+     * <p>The number must be greater than 3. A missed renewal is retried only on nodes whose last acknowledgement is
+     * older than one period. If a renewal ran a third of a period early, the first retry would come too soon for that
+     * check, and would skip the node that missed it.
      */
     private static final int EARLY_RUN_LIMIT_DIVISOR = 4;
 
@@ -140,13 +142,15 @@ final class RequestBatcher {
         /**
          * Schedules the next renewal, which a batch may include shortly before it is due.
          *
-         * <p>The limit on running early applies to the sum over all renewals of a lease. The reason is that contenders,
-         * including those of earlier versions, may estimate the time of a holder's last renewal from the number of
-         * renewals (see {@link RenewalTime}). A renewal normally joins only a batch with the same period, so that those
-         * leases stay due together. If it was the only one with its period in its last batch, it may join any batch.
+         * <p>All renewals of a lease together may run at most a quarter of one interval ahead of schedule. The reason
+         * is that contenders, including those of earlier versions, may estimate the time of a holder's last renewal
+         * from the number of renewals (see {@link RenewalTime}).
          *
-         * @param aheadOfScheduleNanos the total nanoseconds by which the lease's renewals were early, minus those by which they were
-         *     late
+         * <p>A renewal normally joins only a batch with the same interval, so that those leases stay due together. It
+         * may join any batch if no other renewal in its last batch had the same interval.
+         *
+         * @param aheadOfScheduleNanos the total nanoseconds by which the lease's renewals were early, minus those by
+         *     which they were late
          */
         void scheduleRenewal(Tick lastRunAt, long intervalNanos, long aheadOfScheduleNanos) {
             periodNanos = intervalNanos;

@@ -51,11 +51,12 @@ public final class Roster implements AutoCloseable {
     }
 
     /**
-     * Writes and reads like {@link #enlist(String, Duration, Consumer)}, and also reports a write that quarantined
-     * nodes have stored.
+     * Writes and reads like {@link #enlist(String, Duration, Consumer)}, and also reports when only the write has
+     * succeeded. Redis nodes that are in quarantine after a data loss store the entry, but do not count for the read,
+     * because they may have lost other processes' entries.
      *
-     * @param onStored runs instead of {@code onRead} if a quorum has stored the entry, but too few of these nodes vote.
-     *     A later read of a quorum finds this entry, but the entries of other pods may be lost
+     * @param onStored runs instead of {@code onRead} if a quorum has stored the entry, but too few nodes are out of
+     *     quarantine for the read. A later read of a quorum finds this entry
      */
     public void enlist(String entry, Duration stays, Consumer<Optional<Map<String, Long>>> onRead, Runnable onStored) {
         Request request = new Request.Enlist(name, entry, stays.toMillis());

@@ -59,9 +59,10 @@ class SafetyRules {
     }
 
     /**
-     * Whether a renewal that a quarantined node has stored counts as that node's vote. It counts only while the node's
-     * previous vote is still valid, because until then the node cannot have granted the lock to anyone else. Nor can it
-     * do so later: it grants nothing in quarantine, and afterwards it has the stored renewal.
+     * Whether a renewal counts as a Redis node's vote although that node is in quarantine after a data loss. The
+     * renewal counts only while the node's previous vote for the lease is still valid, which proves that the node has
+     * not granted the lock to anyone else. The node cannot grant it later either: it grants no locks in quarantine, and
+     * afterwards the stored renewal shows the lock as held.
      */
     boolean mayQuarantinedNodeExtendVote(long previousVoteRemainingNanos) {
         return previousVoteRemainingNanos > 0;
@@ -325,10 +326,13 @@ class SafetyRules {
     }
 
     /**
-     * Whether a server's votes must be ignored because another voting server does not list it as a member yet, but
-     * lists a member with a smaller epoch for that node index. Epochs restart when most nodes lose their data, so the
-     * smaller epoch may in fact be the newer one. The exception is another voter that lists neither itself nor a member
-     * for that index, because it began to vote under a version of Holdfast without member lists.
+     * Whether a Redis server's votes must be ignored because another voter does not list it as a member yet. That is
+     * the case if the other voter's entry for the server's node index has a smaller epoch (version number) than the
+     * server's own entry. The greater epoch does not simply win, because epochs restart when most nodes lose their
+     * data.
+     *
+     * <p>Returns false if the other voter has no entry for that index and none for itself. Such a voter began to vote
+     * under a version of Holdfast without member lists.
      *
      * @param server the server whose votes are in question
      * @param memberListedByOtherVoter the member that the other voter lists for that server's node index

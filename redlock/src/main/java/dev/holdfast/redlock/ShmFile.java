@@ -39,8 +39,9 @@ final class ShmFile implements LeaseFile.Storage, Closeable {
     private static final int BLOCK_BYTES = 128;
 
     /**
-     * How long a write is expected to take. The header accepts a ctime up to this much later, so a longer allowance
-     * would let an old copy be written back unnoticed.
+     * How long a write is expected to take. Before each write, the header records the current time plus this allowance
+     * as the latest valid ctime (inode change time) of the file. A later ctime shows that another program has changed
+     * the file. The allowance is short, because an old copy that is written back within it goes unnoticed.
      */
     private static final long EXPECTED_WRITE_DURATION_MICROS = 1000;
 

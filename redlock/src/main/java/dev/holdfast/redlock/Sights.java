@@ -120,10 +120,14 @@ public final class Sights {
     }
 
     /**
-     * Whether the other servers have not confirmed this server's membership. That is the case if a voter that has not
-     * itself been replaced still lists an older member at this node index. It is also the case if too few servers vote,
-     * so that the set must start anew, and some server does not list this one. No process adds it to the lists of such
-     * new servers, because none can know whether they would have accepted a different server.
+     * Whether this Redis server's votes must be ignored because the other servers' member lists do not name it yet.
+     * There are two cases:
+     *
+     * <ul>
+     *   <li>Another voter, which has not itself been replaced, still lists an earlier server at this node index.
+     *   <li>So few servers vote that the node set must start anew, and some server does not list this one. No process
+     *       may add the missing entry, because none can know whether that server would have accepted a different one.
+     * </ul>
      */
     private boolean isMembershipUnconfirmed(Voter server) {
         int place = server.place();
@@ -189,14 +193,20 @@ public final class Sights {
                         && !sight.members().memberAt(nodeIndex).generation().equals(generation));
     }
 
-    /** For each node index, the newest member that any server records. */
+    /**
+     * Merges the member lists of all responding Redis servers, taking the entry with the greatest epoch for each node
+     * index.
+     */
     Members latestMembers() {
         return resultsWithResponse()
                 .map(Sight::members)
                 .reduce(Members.withNoRecordedMembers(probeResults.size()), Members::merge);
     }
 
-    /** Whether no server records a different member with the same epoch for this node index. */
+    /**
+     * Whether {@code member} is the only Redis server that the member lists name for this node index with its epoch
+     * (the version number of a list entry).
+     */
     boolean hasNoRivalMemberInSameEpoch(int nodeIndex, Member member) {
         return resultsWithResponse()
                 .map(sight -> sight.members().memberAt(nodeIndex))
@@ -214,7 +224,10 @@ public final class Sights {
                 .reduce(Members.withNoRecordedMembers(probeResults.size()), Members::merge);
     }
 
-    /** For each node index, the generation of the member that this process reaches. See {@link Look#reached}. */
+    /**
+     * For each node index, the generation (the id of a Redis server and its data) that this process reaches there, or
+     * {@link Look#NOBODY} if it reaches no server that is accepted as that node. See {@link Look#reached}.
+     */
     List<String> generationsOfReachedServers() {
         return nodeIndexes()
                 .mapToObj(place ->
@@ -226,7 +239,10 @@ public final class Sights {
                 .toList();
     }
 
-    /** The generations of all servers, joined by commas; empty if one did not respond. */
+    /**
+     * The generations (ids of a server and its data) of all Redis servers, joined by commas; empty if one did not
+     * respond.
+     */
     String serversFingerprint() {
         return serversFingerprint;
     }

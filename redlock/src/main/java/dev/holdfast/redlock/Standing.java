@@ -24,9 +24,10 @@ public enum Standing {
      */
     DEGRADED(104, 1),
     /**
-     * The waiter's application is running, but has not shown that it would do work under this lock. To stay compatible
-     * with older versions, this priority has only a narrow range of queue positions. Its preference ranks are therefore
-     * only about 80 days apart: a waiter that has waited 80 days longer overtakes one with the next better rank.
+     * The waiter's application is running, but has never requested this lock, or its pod has never been ready.
+     *
+     * <p>A preference rank moves a waiter back in the queue as if it had arrived later. For this priority, one rank
+     * equals only about 80 days of waiting, because older versions leave it only a narrow range of queue positions.
      *
      * @hidden
      */
@@ -52,16 +53,18 @@ public enum Standing {
     private static final long QUEUE_OFFSET_STEP_MICROS = 1_000_000_000_000_000L / 32;
 
     /**
-     * How long a waiter leaves a free lock to the waiters ahead, for each step of its queue position offset. One
+     * How long a waiter delays its attempt on a free lock so that preferred waiters go first, for each step
+     * ({@link #QUEUE_OFFSET_STEP_MICROS}) by which its priority and preference rank move it back in the queue. One
      * preference rank of {@link #WORKS} is 24 steps, or about 190 ms, which is longer than a notification takes on a
      * busy host.
      */
     private static final long HEAD_START_PER_STEP_NANOS = Duration.ofMillis(250).toNanos() / 32;
 
     /**
-     * How far back this priority moves a waiter in the queue, in steps of about a year of arrival time. The value must
-     * never change, because other versions of Holdfast derive a waiter's priority from its queue position. They assume
-     * that a priority's range begins 16 steps before this offset.
+     * How far back this priority moves a waiter in the queue. The queue is sorted by arrival time, and each step adds
+     * about a year to the waiter's arrival time. The value must never change, because other versions of Holdfast derive
+     * a waiter's priority from its queue position. They assume that a priority's range begins 16 steps before this
+     * offset.
      */
     private final double queueOffsetInSteps;
 

@@ -219,9 +219,10 @@ sealed interface WaitPolicy {
         }
 
         /**
-         * Stops if the lock became free before the first observed holder's lease expired. That holder released the
-         * lock, so it was alive, even if its lease looked expired by the wall clock. Once its lease has expired, the
-         * contender keeps trying: a free lock then only means that competing contenders have split the votes.
+         * Returns true if the lock became free before the lease of the first observed holder expired. That holder must
+         * have released the lock, so it had not crashed, and this try-lock must fail. Returns false once that lease has
+         * expired, because a free lock then only means that competing contenders have split the votes and released
+         * their attempts.
          */
         @Override
         public boolean shouldGiveUpAlthoughLockAvailable(RecordWatch watch) {
