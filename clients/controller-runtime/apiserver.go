@@ -15,22 +15,23 @@ import (
 	holdfast "github.com/holdfast-dev/holdfast/clients/go"
 )
 
-// Durations in seconds, which are multiplied by a time unit that tests can shorten. The first three match
-// controller-runtime's defaults for Lease-based leader election.
+// Durations in seconds, which are multiplied by a time unit that tests can shorten. The poll period, probe timeout and
+// renew deadline match controller-runtime's defaults for Lease-based leader election.
 const (
 	pollPeriodSeconds    = 2
 	probeTimeoutSeconds  = 5
 	renewDeadlineSeconds = 10
 
-	// The outage timeout is how long a leader that was started by Lead may be unable to use the API server before it
-	// resigns. An older sidecar cannot report whether a standby exists, so the same pod may be elected again. The
-	// timeout therefore doubles after each such resignation, up to the maximum.
+	// The outage timeout is how long an API server outage must last before a leader resigns. If the sidecar is too old
+	// to report whether a standby exists, the leader resigns anyway and may just be elected again. To make that
+	// rarer, each resignation with such a sidecar doubles the timeout, up to maxOutageTimeoutSeconds. These values are
+	// for the function Lead. NewManager uses renewDeadlineSeconds instead.
 	initialOutageTimeoutSeconds = 15
 	maxOutageTimeoutSeconds     = 120
 
-	// reelectionWindowSeconds is how long a former leader may campaign again although it cannot use the API server.
-	// This applies only if it resigned without knowing whether a standby exists. A healthy standby would take the lock
-	// well within this time.
+	// reelectionWindowSeconds is how long a leader that has resigned during an API server outage may campaign again,
+	// so that the lock does not stay free if there is no standby. A healthy standby would take the lock well within
+	// this time. The window applies only if the sidecar is too old to report whether a standby exists.
 	reelectionWindowSeconds = 10
 
 	// maxInformerReconnectWaitSeconds limits how long a standby waits for its informers to reconnect after an outage.
@@ -162,8 +163,8 @@ func (a *apiServerMonitor) outageEndedChannel() <-chan struct{} {
 }
 
 // mayStartLeading reports whether this pod may start a term as the leader. That needs a usable API server and fresh
-// informer caches, because stale caches may lack the previous leader's changes. Until reelectionWindowEnd, neither is
-// required.
+// informer caches, because stale caches may lack the previous leader's changes. The exception is a pod that has just
+// resigned without knowing whether a standby exists: it may always lead again until reelectionWindowEnd.
 func (a *apiServerMonitor) mayStartLeading(ctx context.Context) bool {
 	return a.isInReelectionWindow() || (a.checkUsable(ctx) && a.hasFreshCaches())
 }

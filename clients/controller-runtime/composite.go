@@ -180,8 +180,10 @@ func (c *compositeLock) read(ctx context.Context) (*leaseSnapshot, error) {
 // checked that no other live elector holds the Lease. During the migration window, a successful update extends the
 // renewal deadline.
 //
-// It returns nil if this pod may lead, which some failed updates allow too: one that RBAC forbids, and, outside the
-// migration window, any except a conflict or a cancellation.
+// A nil result means that this pod may lead, even if the update has failed. The result of a failed update is:
+//   - nil if RBAC forbids the update;
+//   - the error after a conflict or a cancellation;
+//   - for any other failure, the error during the migration window, and nil outside it.
 func (c *compositeLock) renew(ctx context.Context, current *leaseSnapshot) (err error) {
 	lease := c.buildRenewedLease(current)
 	seenAt, _ := time.Parse(time.RFC3339, lease.Annotations[foreignHolderSeenAtAnnotation])
@@ -222,8 +224,8 @@ func (c *compositeLock) buildRenewedLease(current *leaseSnapshot) *coordination.
 	}
 	lease.Spec.RenewTime, lease.Spec.LeaseDurationSeconds = &now, ptr.To(int32(math.Ceil(c.timings.duration.Seconds())))
 
-	// Start the migration window when taking the Lease over from a pod without Holdfast. To be safe, also restart it if
-	// the annotation is invalid or in the future.
+	// Record the start of the migration window in an annotation when taking the Lease over from a pod without Holdfast.
+	// Also reset a timestamp that is invalid or in the future, because the real start is then unknown.
 	text, isAnnotated := lease.Annotations[foreignHolderSeenAtAnnotation]
 	seenAt, err := time.Parse(time.RFC3339, text)
 	if isForeign && !c.isLeaseAbandoned || isAnnotated && (err != nil || seenAt.After(current.serverTime)) {

@@ -29,9 +29,9 @@ type elector struct {
 	exit   func(code int)
 }
 
-// runTerm starts the runnables of t that need no leadership, campaigns, and leads for one term. It returns once the
-// term has ended or processCtx is cancelled, but only after all runnables have stopped. The error comes from a runnable
-// or from the campaign.
+// runTerm runs one leadership term: it starts the runnables that also run on a standby, campaigns for the lock, and
+// then leads. It returns once the term has ended or processCtx is cancelled, but only after all runnables have stopped.
+// The error comes from a runnable or from the campaign.
 func (e elector) runTerm(processCtx context.Context, t *termManager) error {
 	ctx, cancel := context.WithCancel(processCtx)
 	defer cancel()

@@ -29,8 +29,9 @@ import (
 // of a runnable, or [holdfast.ErrRefused] if the pod has no such lock. If a term's work is still running when the
 // validity expires, the process exits with code 1, because a graceful shutdown would overlap with the next leader.
 //
-// Code that was started by waiting on the manager's Elected channel cannot be stopped. So if setup calls Elected, the
-// process also exits with code 1 when a term ends, and a manager that is shutting down keeps the lock until that exit.
+// Lead cannot stop code that was started by waiting on the manager's Elected channel. So if setup calls Elected, the
+// process exits with code 1 whenever a term ends. If the term ends because the manager is shutting down, the process
+// keeps the lock until it exits.
 func Lead(mgr manager.Manager, client *holdfast.Client, lock string, setup func(manager.Manager) error) error {
 	return lead(mgr, client, lock, setup, time.Second, os.Exit)
 }

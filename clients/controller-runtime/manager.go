@@ -191,8 +191,9 @@ func (m *singleTermManager) holdKubernetesLease(term context.Context, lease hold
 
 // exitBeforeValidityEnds waits while the manager shuts down, and exits the process before another pod can lead.
 //
-// If the manager has stopped by itself while the Holdfast lease is still held, the sidecar keeps renewing that lease.
-// The wait then has a fixed deadline, because a process that never exits would otherwise keep the lock forever.
+// It exits just before the Holdfast lease's validity expires, or as soon as the Kubernetes Lease is lost. If the term
+// has ended without a shutdown signal while the Holdfast lease is still held, it also exits at a fixed deadline. The
+// sidecar keeps renewing that lease, so a process that hangs would otherwise keep the lock forever.
 func (m *singleTermManager) exitBeforeValidityEnds(processCtx context.Context, cause error) {
 	hasExitDeadline := processCtx.Err() == nil && m.lease.Check() == nil
 	exitDeadline := time.Now().Add(renewDeadlineSeconds * m.api.timeUnit)

@@ -24,9 +24,9 @@ type termManager struct {
 	termCtx context.Context
 	endTerm context.CancelCauseFunc
 
-	// mustExitAfterTerm is set once the manager's Elected method has been called. Code that waits on the returned
-	// channel cannot be told that the term has ended, because with Lease-based election the process exits at that
-	// point.
+	// mustExitAfterTerm makes the process exit when the leadership term ends. It is set once the manager's Elected
+	// method has been called, because Elected signals only the start of a term. Only an exit can stop the code that
+	// has waited for that signal.
 	mustExitAfterTerm atomic.Bool
 
 	mu        sync.Mutex // prevents Add from starting a runnable after stop has begun to wait

@@ -51,9 +51,9 @@ func setup(mgr ctrl.Manager, work func(context.Context)) error {
 	}))
 }
 
-// addWorkThatOutlivesTerm adds work that is only correct if the process exits when its term ends: timers that
-// ignore their context, and a webhook that reads the controller's memory. The time of the process's first step
-// identifies its term in the log.
+// addWorkThatOutlivesTerm adds test work that is only correct if the process exits when it loses the leadership:
+// timers that ignore their context, and a webhook that reads the controller's memory. The timers and the reconciler
+// call step with a term ID, which is the time of the first such call in this process.
 func addWorkThatOutlivesTerm(mgr ctrl.Manager, step func(term int64)) error {
 	term := sync.OnceValue(func() int64 { return time.Now().UnixMicro() })
 	repeat := func() {
