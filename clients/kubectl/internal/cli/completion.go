@@ -16,8 +16,8 @@ import (
 // completionTimeout limits shell completion, so that an unresponsive cluster does not block the shell.
 const completionTimeout = 5 * time.Second
 
-// A CompletionSource lists the names that may follow the operands typed so far. The word is the one being completed. If
-// it contains a slash, it carries a kind or a namespace.
+// A CompletionSource returns the candidate names for shell completion. operands are the positional arguments typed so
+// far. word is the partial argument under the cursor, with any TYPE/ or NAMESPACE/ prefix already parsed.
 type CompletionSource func(operands []string, word ResourceName) []string
 
 // CompletionFunc returns a shell completion function that queries the cluster. Like kubectl, it ignores errors.

@@ -87,7 +87,8 @@ func (s *Session) kubeconfig() clientcmdapi.Config {
 	return config
 }
 
-// ReadLock resolves a lock name that the user has typed, and returns the lock with a survey of its namespace.
+// ReadLock resolves a lock name that the user has typed. It returns the lock, and a snapshot of its namespace with all
+// locks and the other resources that parts selects.
 func (s *Session) ReadLock(input string, parts ...survey.Resource) (*survey.Survey, cluster.Lock, error) {
 	name, err := s.ResolveLockName(input)
 	if err != nil {

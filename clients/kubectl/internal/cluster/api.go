@@ -139,9 +139,9 @@ func (a API) RequestHandOver(holder Pod, lock, successor string) error {
 	return a.setResignAnnotation(holder, lock, holder.FencingToken(lock)+" "+successor)
 }
 
-// RemoveHandOverRequest removes the annotation that RequestHandOver has written. A leftover request is harmful, because
-// in a rollout the operator never picks a pod that an old request names as successor. In a StatefulSet, that would also
-// exclude a new pod of the same name.
+// RemoveHandOverRequest removes the annotation that RequestHandOver has written on the former holder's pod. While that
+// annotation exists, the operator treats the successor that it names as already tried, and does not hand the lock to
+// that pod in a rollout. Only the name is compared, so this would also exclude a recreated StatefulSet pod.
 func (a API) RemoveHandOverRequest(pod Pod, lock string) error {
 	return a.setResignAnnotation(pod, lock, nil)
 }

@@ -136,7 +136,8 @@ func (a API) newPatchRequest(group, resource string, object Metadata) *rest.Requ
 	return a.newObjectRequest(http.MethodPatch, group, resource, object).Param("fieldManager", fieldManager)
 }
 
-// doRequest executes a request with the client's timeout and grace period, and decodes the JSON response.
+// doRequest executes a request with the client's request timeout, and decodes the JSON response. If the user interrupts
+// the command (Ctrl-C), the request is cancelled after a.interruptGracePeriod, which is zero by default.
 func doRequest[T any](a API, request *rest.Request) (result T, err error) {
 	ctx := a.ctx
 	if a.interruptGracePeriod > 0 {

@@ -32,8 +32,9 @@ type WebhookConfiguration struct {
 	}
 }
 
-// listOperatorObjects lists objects of the operator in all namespaces. If RBAC denies that, it tries the default
-// operator namespace. If that has none, it returns the denial, because the operator may be installed elsewhere.
+// listOperatorObjects lists objects of the operator in all namespaces. If RBAC denies the cluster-wide list, it tries
+// DefaultOperatorNamespace. If it finds no objects there, it returns the RBAC error instead of an empty list, because
+// the operator may be installed in another namespace.
 func listOperatorObjects[T any](a API, group, resource string, options listOptions) ([]T, error) {
 	all, err := list[T](a, group, clusterWideScope, resource, options)
 	if IsRBACDenied(err) {

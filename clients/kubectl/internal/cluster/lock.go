@@ -159,9 +159,9 @@ func (l Lock) degradedPods() []string {
 	return strings.Split(names, ", ")
 }
 
-// ExpectsAppToPoll reports whether applications are expected to poll their sidecar for this lock. They are, unless the
-// lock has a Service, a readiness gate or spec.keepIdleHolder. Where polling is expected, a pod whose application has
-// never polled counts as idle.
+// ExpectsAppToPoll reports whether an application must poll its sidecar to use this lock, so that a pod whose
+// application has never polled counts as idle. It returns false if the lock has a Service, a readiness gate or
+// spec.keepIdleHolder.
 func (l Lock) ExpectsAppToPoll() bool {
 	return !l.HasServiceOrReadinessGate() && !l.Spec.KeepIdleHolder
 }

@@ -46,8 +46,8 @@ func (l Lock) RemoteHolder() (Term, bool) {
 }
 
 // ClusterOf returns the name of the cluster in which a term's holder ran, or "" for a single-cluster lock. A remote
-// holder is named "pod.cluster", but a local pod's name may contain dots too. So the suffix counts as a cluster only if
-// the lock's status confirms that.
+// holder is named "pod.cluster", but a local pod's name may contain dots too. So it returns the local cluster's name,
+// unless the lock's status lists the suffix as a cluster or shows that the term is remote.
 func (l Lock) ClusterOf(term Term) string {
 	dot := strings.LastIndex(term.Pod, ".")
 	if dot < 0 || !l.IsMultiCluster() {

@@ -143,9 +143,9 @@ func (d Deployment) WatchesNamespace(namespace string) bool {
 	return watched == "" || slices.Contains(strings.Split(strings.ReplaceAll(watched, " ", ""), ","), namespace)
 }
 
-// DisablesDefaultNodeSet reports whether the Helm value clusterNodeSet.enabled is false. It returns false if the
-// Deployment lacks the variable HOLDFAST_OWN_NODE_SET. It then comes from one of the oldest charts, whose variables
-// have other names, so the value is unknown.
+// DisablesDefaultNodeSet reports whether the operator's environment shows that the Helm value clusterNodeSet.enabled is
+// false. The oldest charts use other variable names, so for them the value is unknown and the result is false. They are
+// recognized by the absence of HOLDFAST_OWN_NODE_SET.
 func (d Deployment) DisablesDefaultNodeSet() bool {
 	return d.envValue("HOLDFAST_OWN_NODE_SET") != "" && d.envValue("HOLDFAST_CLUSTER_NODE_SET") == ""
 }

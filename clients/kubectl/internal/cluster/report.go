@@ -46,14 +46,15 @@ func (p Pod) UsesHoldfastRun(lock string) bool {
 }
 
 // LacksWorker reports whether the sidecar says that all of the application's workers for this lock have exited or
-// stopped polling. A worker is a client library call that polls the sidecar for the lock. A holder's sidecar says so
-// only if no other pod takes over. The phrase must match ConditionMessage.Flag in the Java module contract.
+// stopped polling. A worker is a client library call that polls the sidecar for the lock. For a holder, it is true only
+// if no other pod takes the lock over. The text that it searches for in the pod's condition must match
+// ConditionMessage.Flag.WITHOUT_WORKER in the Java module "contract".
 func (p Pod) LacksWorker(lock string) bool {
 	return strings.Contains(p.LockCondition(lock).Message, "without a worker, ")
 }
 
-// SidecarLacksCPU reports whether the sidecar says that it is starved of CPU. The phrase must match
-// ConditionMessage.Flag in the Java module contract.
+// SidecarLacksCPU reports whether the sidecar says that it is starved of CPU. The text that it searches for in the
+// pod's condition must match ConditionMessage.Flag.SHORT_OF_CPU in the Java module "contract".
 func (p Pod) SidecarLacksCPU(lock string) bool {
 	return strings.Contains(p.LockCondition(lock).Message, "short of CPU, ")
 }
@@ -72,8 +73,9 @@ func (p Pod) HasNeverPolled(lock string) bool {
 // library's worker or with plain requests.
 func (p Pod) IsPolling(lock string) bool { return p.hasFlagInLockCondition(lock, "asking") }
 
-// hasFlagInLockCondition reports whether the message of the pod's lock condition has a flag. The flag's words must
-// match a ConditionMessage.Flag in the Java module contract. Older sidecars do not write the newer flags.
+// hasFlagInLockCondition reports whether the message of the pod's lock condition contains a status flag, which is a
+// fixed phrase such as "asking". words must be the phrase of a ConditionMessage.Flag in the Java module "contract".
+// Older sidecars do not write the newer flags.
 func (p Pod) hasFlagInLockCondition(lock, words string) bool {
 	return strings.Contains(", "+p.LockCondition(lock).Message, ", "+words+", ")
 }

@@ -14,8 +14,8 @@ func (l Lock) IsSharded() bool {
 // the CRD's own limit.
 const maxShards = 1024
 
-// ShardCount returns the shard count currently in effect. After a resize, it differs from the spec's until the old pods
-// are gone.
+// ShardCount returns the shard count currently in effect. A change of spec.shards takes effect only when the pods that
+// use the old count are gone.
 func (l Lock) ShardCount() int {
 	return min(max(0, cmp.Or(l.Status.Shards, l.Spec.Shards)), maxShards)
 }

@@ -67,9 +67,10 @@ func (r *Report) checkWarningEvents(warnings []warningEvent, err error) {
 	}
 }
 
-// isOnlyEvidenceOfRejectedHelmValues reports whether this Event is the only sign that the operator has rejected Helm
-// values. That is so for operators up to 0.0.7, which write no Configured condition. The suffix of the message
-// identifies their Events. For a later operator, an Event without the condition is stale, as after a rollback.
+// isOnlyEvidenceOfRejectedHelmValues reports whether this is a ConfigurationRefused Event from an operator up to 0.0.7,
+// recognized by the end of its message. Those operators report rejected Helm values only in an Event. Later operators
+// also set the node set's Configured condition, so an Event of theirs without that condition is stale, as after a
+// rollback.
 func (w warningEvent) isOnlyEvidenceOfRejectedHelmValues(set cluster.NodeSet) bool {
 	return w.Reason == cluster.EventConfigurationRefused && set.Condition("Configured").Type == "" &&
 		strings.HasSuffix(w.Message, "; the old configuration stays")

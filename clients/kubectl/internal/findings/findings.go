@@ -66,7 +66,7 @@ func (f *Finding) addObject(kind string, object cluster.Metadata) *Finding {
 	return f
 }
 
-// Report is a survey with its findings.
+// Report is a snapshot of the cluster (survey.Survey), together with the findings of the checks that ran on it.
 type Report struct {
 	*survey.Survey
 	Findings []*Finding

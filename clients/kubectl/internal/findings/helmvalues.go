@@ -9,7 +9,7 @@ import (
 	"holdfast.dev/kubectl-holdfast/internal/rules"
 )
 
-// operatorStartupGracePeriod is how long a new replica of the operator may be unready without a known cause.
+// operatorStartupGracePeriod is how long a new operator pod may stay unready before its rollout is reported as stuck.
 const operatorStartupGracePeriod = time.Minute
 
 // spreadNotEnforcedPhrase occurs in the message of the NodesSpread condition while the operator is not yet enforcing
@@ -98,8 +98,10 @@ func (r *Report) whyReplicaIsStuck(pod cluster.Pod) string {
 	return ""
 }
 
-// flagFindingsThatBlockHelmValues updates the existing findings about the default RedisNodeSet if their cause
-// also keeps a Helm value from taking effect. It extends the message, or turns the finding into a Fault.
+// flagFindingsThatBlockHelmValues amends the findings about the default RedisNodeSet whose cause also keeps a Helm
+// value from taking effect:
+//   - If Redis pods are being replaced, it adds to the set's finding that the replacement waits for all Redis nodes.
+//   - If "spread: Required" cannot be enforced yet, it raises that finding's severity to Fault.
 func (r *Report) flagFindingsThatBlockHelmValues() {
 	for _, set := range r.NodeSets {
 		if set.Metadata.Name != cluster.DefaultNodeSetName {

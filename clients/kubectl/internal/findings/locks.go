@@ -42,8 +42,8 @@ func (r *Report) checkLock(lock cluster.Lock) {
 		r.addLockFinding(Remark, lock, assessment.Why, assessment.NextStep)
 	}
 	if why := rules.NoStandbyMessage(lock); why != "" {
-		// A cluster without a standby is a fault only if some cluster has a pod that competes for the lock. Having
-		// none anywhere is normal, as between the runs of a Job.
+		// A cluster without a standby is a fault only if some cluster has a pod that competes for the lock. It is
+		// normal that no cluster has such a pod, as between the runs of a Job.
 		severity := Remark
 		if slices.ContainsFunc(lock.Status.Clusters, func(member cluster.ClusterStatus) bool { return member.Candidates > 0 }) {
 			severity = Fault

@@ -61,9 +61,9 @@ func isVersionAtLeast(kubelet, minVersion string) bool {
 	return err == nil && parsed.AtLeast(version.MustParseGeneric(minVersion))
 }
 
-// checkUnsupportedControllers adds a remark for each workload whose kind, such as an Argo Rollout, does not support
-// hand-overs during a rollout. It reports only locks with a Service or a readiness gate, and those used by
-// holdfast-run, because a Deployment would hand those over to its new pods first.
+// checkUnsupportedControllers adds a remark for each workload, such as an Argo Rollout, in whose rollouts the operator
+// does not hand locks over to the new pods first. It checks only the locks that would get such a hand-over in a
+// Deployment: those with a Service or a readiness gate, and those used through holdfast-run.
 func (r *Report) checkUnsupportedControllers(pods []cluster.Pod) {
 	for _, pod := range pods {
 		kind, name := pod.Workload().Kind, pod.Workload().Name

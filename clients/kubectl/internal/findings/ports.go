@@ -67,9 +67,11 @@ func (r *Report) endpointsWithoutReadinessProbe(lock cluster.Lock) (endpoints []
 	return endpoints
 }
 
-// refusesConnections reports whether the endpoint refuses connections, which it tests with an HTTP request. To avoid
-// sending HTTP to another protocol, it first tries a port that is not named http on the pod's loopback address, and
-// returns false if a server listens there. It therefore misses a non-HTTP server that listens only on loopback.
+// refusesConnections reports whether the endpoint refuses connections, by sending an HTTP request to the pod's IP.
+//
+// A server of another protocol should not receive that request. So if the port is not named http, it first connects to
+// the pod's loopback address by port forwarding, and returns false if a server listens there. As a result, it does not
+// detect that a non-HTTP server listens only on loopback.
 func (e endpoint) refusesConnections(api cluster.API) (bool, error) {
 	api, cancel := api.WithTimeout(portProbeTimeout)
 	defer cancel()

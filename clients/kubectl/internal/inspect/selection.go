@@ -41,8 +41,9 @@ func resolveSelection(report *findings.Report, names []cli.ResourceName, selecto
 	return s, nil
 }
 
-// podMatchers returns the ways in which an operand can select pods, in order of precedence. The TYPE in TYPE/NAME only
-// decides which way is tried first. It excludes no other way, because older plugin releases ignore it.
+// podMatchers returns the predicates with which a command-line operand selects pods, in order of precedence: by the
+// given TYPE/NAME, then by the name of the pod, its workload, its lock or its owner. Only the first predicate uses the
+// TYPE. The others still apply, for compatibility with older plugin releases, which ignore the TYPE.
 func podMatchers(name cli.ResourceName) []func(cluster.Pod) bool {
 	isOfLock := func(pod cluster.Pod) bool { return slices.Contains(pod.LockNames(), name.Name) }
 	return []func(cluster.Pod) bool{

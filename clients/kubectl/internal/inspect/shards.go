@@ -39,8 +39,8 @@ func shardsHeadline(lock cluster.Lock) string {
 	return formatShardOwnership(lock)
 }
 
-// shardDetailRows returns the detail rows of a sharded lock. It lists an owner's shards only if the table of pods does
-// not show that pod as a holder.
+// shardDetailRows returns the label and value rows for the status of a sharded lock: the shards without an owner, the
+// pods without a shard, and the shards of each owner that the separate table of pods does not show as a holder.
 func shardDetailRows(snapshot rules.LockSnapshot, assessment rules.Assessment) (rows [][]string) {
 	if free := assessment.Shards.UnownedShards; len(free) > 0 {
 		rows = append(rows, []string{"without an owner", rules.FormatShards(free)})

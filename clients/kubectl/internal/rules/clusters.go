@@ -57,8 +57,9 @@ func mayHaveUnrecordedRemoteTermsBetween(lock cluster.Lock, before, next cluster
 	return lock.IsMultiCluster() && before.EndReason != cluster.EndedSuspended && (before.Cluster != here || next.Cluster != here || before.EndReason == cluster.EndedLostQuorum)
 }
 
-// assessNotReady assesses a lock whose Ready condition is not True. If the Redis nodes are the cause, it also says on
-// what the clusters that share them disagree, because a shared node set does not start until they agree.
+// assessNotReady assesses a lock whose Ready condition is not True. A node set that several Kubernetes clusters share
+// does not start until they agree on its settings. So if the node set is the cause, the explanation includes any
+// ClusterDisagreementMessage.
 func (a lockAssessor) assessNotReady(ready cluster.Condition, isNew bool) Assessment {
 	why := ready.Message
 	isAboutNodes := slices.Contains([]cluster.Reason{cluster.NoQuorum, cluster.NodeSetStarting, cluster.ClusterNameMissing, cluster.ClusterNameTaken}, ready.Reason)

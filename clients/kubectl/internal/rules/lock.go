@@ -263,8 +263,8 @@ func (a lockAssessor) assessUnheld() Assessment {
 }
 
 // mayBeInPostResignCooldown reports whether the pod may still be in its standDown period, in which it does not campaign
-// after it has resigned. Pods do not report that period, so this looks for a recent resignation in the lock's history.
-// There, a resignation is the only Released entry without a message.
+// after it has resigned. Pods do not report that period, so this checks whether the pod's last term in the lock's
+// history ended recently by a resignation. The history records a resignation as Released, with an empty message.
 func (a lockAssessor) mayBeInPostResignCooldown(pod string) bool {
 	const maxStandDown = 24 * time.Hour
 	var last cluster.Term

@@ -13,8 +13,10 @@ const maxRedisQuarantineWithoutWarning = 30 * time.Second
 // ExplainLongQuarantine returns a warning and advice if this lock's long leases cause a long quarantine. That is the
 // time for which a restarted Redis node without storage may not grant any lock of the namespace.
 //
-// Both results are "" otherwise, if the lock does not use the default node set, or if set is nil. The calculation
-// mirrors the operator's LockFile.quarantine.
+// The calculation mirrors the operator's LockFile.quarantine. Both results are "" if:
+//   - the quarantine is at most maxRedisQuarantineWithoutWarning;
+//   - the lock does not use the default node set;
+//   - set is nil, or has storage.
 func ExplainLongQuarantine(lock cluster.Lock, set *cluster.NodeSet) (why, next string) {
 	if set == nil || lock.Spec.NodeSet != "" || set.Spec.Storage != nil {
 		return "", ""

@@ -88,8 +88,10 @@ func termsFromEvents(lock cluster.Lock, events []cluster.ObjectEvent) []cluster.
 	return terms
 }
 
-// inferTermEnd estimates when a past term ended, from the times of Released Events. Without a matching Event, it
-// returns nil if a later term has the same slot, and otherwise falls back on the Held condition or the term's start.
+// inferTermEnd estimates when a past term ended. It returns the first of these that applies:
+//   - the time of the first Released Event between the term's start and the next term in the same slot;
+//   - nil (unknown), if there is a next term in the same slot;
+//   - the last transition of the lock's Held condition, or the term's start if that is later.
 func inferTermEnd(lock cluster.Lock, term cluster.Term, laterTerms []cluster.Term, releaseTimes []time.Time) *time.Time {
 	next := slices.IndexFunc(laterTerms, func(other cluster.Term) bool { return other.SlotNumber() == term.SlotNumber() })
 	slices.SortFunc(releaseTimes, time.Time.Compare)

@@ -169,8 +169,8 @@ func (c *handOverCommand) run(ctx context.Context, input, requestedSuccessor str
 	return nil
 }
 
-// awaitStatusUpdate waits briefly until the lock's status shows a new term. The operator must see the request
-// annotation before it is removed, because the history takes the term's end reason from it.
+// awaitStatusUpdate waits briefly until the lock's status shows a new term. Call it before removing the hand-over
+// request from the old holder's pod, because the operator reads that annotation to record why the old term ended.
 func (c *handOverCommand) awaitStatusUpdate(ctx context.Context, api cluster.API, lock cluster.Lock, oldHolder cluster.Pod) {
 	// Ignore a timeout: the hand-over has succeeded even if the operator is down.
 	_ = timeoutFlag{operatorResponseTimeout}.pollUntil(ctx, c.Clock, func() error {

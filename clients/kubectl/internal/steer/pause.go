@@ -17,8 +17,9 @@ import (
 	"holdfast.dev/kubectl-holdfast/internal/text"
 )
 
-// operatorResponseTimeout is how long to wait for a running operator to update the lock's status. An operator that has
-// processed the spec but ignores spec.suspend for this long is considered too old.
+// operatorResponseTimeout is how long to wait for a running operator to update the lock's status. If the operator has
+// observed the lock's new generation, but does not acknowledge spec.suspend within this time, the pause command
+// concludes that the operator's version does not support pausing.
 const operatorResponseTimeout = 5 * time.Second
 
 var errOperatorTooOld = errors.New("the operator is too old to pause a lock; upgrade Holdfast")

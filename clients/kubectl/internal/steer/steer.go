@@ -62,8 +62,8 @@ func warnManifestConflict(out io.Writer, tool, field, effect string) {
 	text.PrintLinef(out, "!! The manifest that %s applies sets %s, so its next apply may %s. Change or remove that in the manifest.", text.SanitizeLine(tool), field, effect)
 }
 
-// acceptLockLossFlag is the value of --accept. Its only value, "unguarded", accepts that the old holder's application
-// keeps running without the lock, as in the upgrade command.
+// acceptLockLossFlag implements the flag --accept=unguarded. With it, the user allows a command to take the lock from a
+// holder whose application would keep running without the lock. The upgrade command has the same flag value.
 type acceptLockLossFlag struct{ acceptsRunningWithoutLock bool }
 
 func (c *acceptLockLossFlag) register(flags *pflag.FlagSet) {

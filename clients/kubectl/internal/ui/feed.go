@@ -16,8 +16,9 @@ import (
 const (
 	holdfastAPIPath = "/apis/holdfast.dev/v1alpha1"
 	pollInterval    = 15 * time.Second
-	// pollDebounceDelay delays the poll after a lock has changed, so that one poll covers several changes. The operator
-	// records an Event just before it changes a lock.
+	// pollDebounceDelay is the wait between a change of a lock and the poll of Events and node sets that it triggers,
+	// so that one poll covers several changes. A change triggers a poll because the operator records an Event just
+	// before it changes a lock.
 	pollDebounceDelay = time.Second
 )
 

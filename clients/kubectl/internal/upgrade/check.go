@@ -23,10 +23,10 @@ type imageCheck struct {
 
 // planImageChecks returns the image checks that must pass before these pods are upgraded.
 //
-// The new image is checked once for each combination of Kubernetes node, pull policy and pull secrets. A failed pull
-// would leave a pod without a sidecar, because the kubelet stops the old one first. Each old image is checked too, to
-// find out whether it can save leases. Pods that save leases in shared memory get separate checks, because an image may
-// support only one kind of storage.
+//   - The new image is checked once for each combination of Kubernetes node, pull policy and pull secrets. A failed
+//     pull would leave a pod without a sidecar, because the kubelet stops the old sidecar first.
+//   - Each old image is checked to find out whether it can save its leases for the new sidecar.
+//   - Pods that save leases in shared memory get their own checks, because some images can only use a volume.
 func planImageChecks(pods []cluster.Pod, image string) []imageCheck {
 	type pullConfig struct {
 		imageVariant
@@ -105,9 +105,10 @@ func (c imageCheck) manifest(name string, seconds int) cluster.Object {
 // interpretImageCheckPod interprets the status of a check's pod. It returns a nil error once the image has proved to
 // start, and reports whether the image can resume leases.
 //
-// The check's settings double as a version test. A sidecar that starts without HOLDFAST_LOCKS can resume leases from a
-// volume. One that also accepts HOLDFAST_START=Immediately can resume them from shared memory. An older sidecar exits
-// with code 2 and names the rejected variable, which still proves that the image starts.
+// The pod's environment variables also test the sidecar's version:
+//   - A sidecar that starts without HOLDFAST_LOCKS is new enough to resume leases from a volume.
+//   - A sidecar that also accepts HOLDFAST_START=Immediately is new enough to resume them from shared memory.
+//   - An older sidecar exits with code 2 and names the rejected variable, which still proves that the image starts.
 func interpretImageCheckPod(pod cluster.Pod) (resumes bool, err error) {
 	var status cluster.ContainerStatus
 	for _, each := range pod.Status.ContainerStatuses {

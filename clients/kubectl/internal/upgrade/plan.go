@@ -172,8 +172,8 @@ func (r planner) planStep(m *plannedPod, members []*plannedPod, locks []cluster.
 }
 
 // planStepForPodAwaitingLock plans to replace or skip a pod whose application has not started, because it waits for its
-// lock (start policy WhenHeld). Patching its image is unsafe. The kubelet ignores a new image until the sidecar's
-// startup probe has passed, so it would restart the sidecar just as the application starts.
+// lock (start policy WhenHeld). It does not patch the image, because the kubelet ignores a new image until the
+// sidecar's startup probe has passed. The sidecar would then restart just as the application starts.
 func (r planner) planStepForPodAwaitingLock(m *plannedPod) step {
 	const why = "it waits for its lock, and Kubernetes does not restart such a sidecar; "
 	switch {
@@ -267,9 +267,11 @@ func (r planner) whyLeaseCannotBeResumed(pod cluster.Pod, lock cluster.Lock) str
 	return ""
 }
 
-// mayRunInGVisor guesses from the name of the pod's RuntimeClass whether it runs in gVisor. gVisor gives each container
-// a new boot_id, so the next sidecar discards the saved leases. For a pod with the start policy WhenHeld, every
-// RuntimeClass is assumed to be gVisor, because a wrong guess would let two applications run at once.
+// mayRunInGVisor guesses from the name of the pod's RuntimeClass whether it runs in gVisor. There, a restarted sidecar
+// loses its locks: gVisor gives each container a new boot_id, so the sidecar discards the saved leases.
+//
+// For a pod with the start policy WhenHeld, any RuntimeClass counts as gVisor. That pod's application would keep
+// running after an unexpected lock loss, at the same time as the next holder's.
 func mayRunInGVisor(pod cluster.Pod) bool {
 	name := pod.Spec.RuntimeClassName
 	return name != nil && (pod.StartsOnlyWhenHoldingLocks() || strings.Contains(*name, "gvisor") || strings.Contains(*name, "runsc"))

@@ -89,8 +89,8 @@ func (u *upgrader) prepare(ctx context.Context) ([][]step, error) {
 		u.printLine("--", "no pod with a sidecar is selected; choose pods with -n, -A and -l")
 		return nil, nil
 	}
-	// With --image, it is no error if the image that the webhook injects is unknown. That image then only decides
-	// whether a pod that waits for its lock can be upgraded by deleting it.
+	// The image that the webhook injects is the default target, so it must be known unless --image is given. With
+	// --image, it is only needed to tell whether a deleted pod would be recreated with the target image.
 	if u.planner.injectedImage, err = u.injectedImage(all); u.image == "" {
 		if err != nil {
 			return nil, fmt.Errorf("the webhook did not say which image new pods get: %w\nCheck that the operator runs, or use --image", err)
