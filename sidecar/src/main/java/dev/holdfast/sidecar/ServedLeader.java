@@ -103,8 +103,8 @@ final class ServedLeader implements ServedLock {
     public synchronized void applyConfigChange(LockConfig before, LockConfig updated) {
         config = updated;
         // Pausing the lock only stops this pod from campaigning. If this pod holds the lock, the operator requests the
-        // hand-over separately. Only the operator knows when the pause has taken effect, so that no other pod can
-        // acquire the released lock.
+        // hand-over separately. That request names the pause marker in Redis as the successor, so that the released
+        // lock does not just pass to another pod.
         election.suspend(updated.suspend());
         preferenceRank.setPreferredLabels(updated.preferredLabels());
         priority.setEventThatEndsIdlePriority(updated.idleUntil());
