@@ -49,8 +49,14 @@ final class Faults {
     private Faults() {}
 
     /**
-     * Returns the locks that are not Ready. Excludes suspended and terminating locks, locks that only wait for a node
-     * set that is not Ready itself, and locks whose workload was scaled to zero for a migration.
+     * Returns the locks that are not Ready, except:
+     *
+     * <ul>
+     *   <li>suspended and terminating locks
+     *   <li>locks that only wait for a node set that is not Ready itself
+     *   <li>locks without candidate pods during a change of their mode, shard count or node set, because users scale
+     *       the workload to zero for such a change
+     * </ul>
      */
     static Stream<FaultyResource> locksNotReady(
             Stream<DistributedLock> locks, Stream<RedisNodeSet> sets, String operatorNamespace) {
@@ -87,9 +93,11 @@ final class Faults {
     }
 
     /**
-     * Whether all pods of a lock are stuck in phase Pending. A pod with start mode {@code WhenHeld} is Pending on
-     * purpose while it waits for its locks, so it is normally not a fault. It is one if the sidecar of any of these
-     * pods has passed its startup probe, because that pod may hold the lock while its application does not start.
+     * Whether all pods of a lock are in phase Pending, and that is a fault.
+     *
+     * <p>A pod with start mode {@code WhenHeld} is Pending on purpose: its sidecar fails the startup probe until it
+     * holds the locks. So the result is false if such a pod is waiting and no sidecar has passed its startup probe. If
+     * a sidecar has passed it, that pod may hold the lock while its application does not start, which is a fault.
      */
     private static boolean areAllStuckPending(List<Pod> pods) {
         return !pods.isEmpty()

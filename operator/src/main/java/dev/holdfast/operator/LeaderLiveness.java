@@ -62,12 +62,19 @@ final class LeaderLiveness {
         }
     }
 
-    /** Whether the leader has stopped renewing or has released the Lease, or this replica has only just replaced it. */
+    /**
+     * Whether the operator lacks a working leader. True if the leader has stopped renewing its Kubernetes Lease or has
+     * released it. Also true for {@link #NEW_LEADER_WARM_UP_PERIOD} after this replica has taken over from another
+     * leader.
+     */
     boolean isLeaderAbsent() {
         return isLeaderAbsent;
     }
 
-    /** Whether the leader is absent, or this replica has not yet seen another replica renew the Lease. */
+    /**
+     * Whether the operator may lack a working leader: {@link #isLeaderAbsent} is true, or this replica has not yet seen
+     * another replica renew the leader election Lease.
+     */
     boolean mayLeaderBeDown() {
         return isLeaderAbsent || !hasSeenLeaseRenewal;
     }

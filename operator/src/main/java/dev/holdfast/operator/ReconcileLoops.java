@@ -314,9 +314,9 @@ final class ReconcileLoops implements AutoCloseable {
     }
 
     /**
-     * Times the quarantines of restarted Redis nodes while the operator's leader may be down, so that this replica can
-     * end them sooner if it takes over. Otherwise it pauses that timing. Call it periodically on a standby. It needs no
-     * caches, and blocks on network calls.
+     * Lets this standby replica measure how long restarted Redis nodes have been in quarantine, so that it can end
+     * their quarantines sooner if it becomes the leader. If {@code mayLeaderBeDown} is false, it stops measuring
+     * instead. Call it periodically on a standby. It needs no informer caches, and blocks on network calls.
      */
     void timeQuarantinesIfLeaderMayBeDown(boolean mayLeaderBeDown) {
         RedisNodeSet cluster = mayLeaderBeDown && settings.clusterNodeSetSpec().isPresent()

@@ -17,9 +17,10 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Publishes which resources an older operator would break, so that the chart's admission policy
- * {@code holdfast-rollback} can check a rollback. A policy cannot read other namespaces, so this task names one such
- * resource per category in the annotations of an empty Secret. Not thread-safe.
+ * Publishes whether features are in use that an older operator would break: multi-cluster node sets, paused locks, and
+ * paused locks of mode Shards. The chart's admission policy {@code holdfast-rollback} needs this to check a rollback,
+ * but cannot read other namespaces. So this task names one example of each feature in the annotations of an empty
+ * Secret in the operator's namespace. Not thread-safe.
  */
 final class RollbackGuard implements Runnable {
     private static final String SECRET_NAME = "holdfast-rollback";

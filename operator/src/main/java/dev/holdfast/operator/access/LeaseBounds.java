@@ -60,9 +60,12 @@ record LeaseBounds(Map<String, LeaseBound> boundsBySetUid, Optional<Instant> qua
     }
 
     /**
-     * Returns a copy in which each existing lease bound is raised to the duration that the given map has for its set.
-     * If that reaches {@code maxLeaseDuration}, the entry is removed instead. A set without an entry gets the full
-     * quarantine too, but the removal lets the set get a lower bound again later.
+     * Returns a copy in which each existing lease bound is raised to at least the duration that the map has for its
+     * set.
+     *
+     * <p>A bound that would reach {@code maxLeaseDuration} is removed instead. The effect is the same, because a set
+     * without a bound is quarantined for {@code maxLeaseDuration}. But stored bounds never decrease, so only the
+     * removal lets the set get a lower bound later.
      */
     LeaseBounds raisedTo(Map<String, Duration> requiredBoundsBySetUid, Duration maxLeaseDuration) {
         Map<String, LeaseBound> changed = new HashMap<>(boundsBySetUid);

@@ -18,14 +18,21 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Stores the {@link LeaseBounds} in the Secret that the pods of the cluster's Redis mount, and reads them without a
- * cache. Thread-safe.
+ * Stores the {@link LeaseBounds}, the upper limit on each namespace's lease durations, in the Secret that the pods of
+ * the cluster's Redis mount. Reads them without a cache. Thread-safe.
  *
- * <p>That Secret was chosen to make a rollback safe. An old operator (compatibility format 3 or older) does not raise
- * the bounds when a lock gets a longer lease. But it first overwrites the data of this Secret, which erases the bounds.
+ * <p>That Secret was chosen so that no bound survives a rollback of the operator. An old operator (compatibility format
+ * 3 or older) does not raise the bounds when a lock gets a longer lease. But it first overwrites the data of this
+ * Secret, which erases the bounds.
  *
- * <p>A copy that was restored from a backup may be too low. So stored bounds are trusted only if the Secret still has
- * the same uid, no other field manager has written them, and no later version of them is known.
+ * <p>Bounds that were restored from a backup may be too low, and are detected in three ways:
+ *
+ * <ul>
+ *   <li>The Secret's uid differs from the uid that is stored with the bounds.
+ *   <li>Another field manager has written the bounds.
+ *   <li>The write counter that is stored with the bounds, called their version, is lower than one seen earlier. Only
+ *       {@link #update} checks this.
+ * </ul>
  */
 final class LeaseBoundsStore {
 
@@ -50,9 +57,9 @@ final class LeaseBoundsStore {
     }
 
     /**
-     * Copies the stored lease bounds from the previous version of the nodes' Secret into the desired one. They are
-     * copied unchanged, so that they keep their field manager. They are dropped if the Secret would be too large,
-     * because the Redis users take precedence.
+     * Copies the stored lease bounds from the existing Secret of the Redis nodes into the Secret that will replace it.
+     * The text is copied unchanged, so that it keeps its field manager in {@code managedFields}. The bounds are dropped
+     * if the Secret would be too large, because the Redis ACL users in it take precedence.
      */
     static Secret copyLeaseBoundsFromPreviousSecret(Optional<Secret> previousSecret, Secret desiredSecret) {
         previousSecret
@@ -65,17 +72,20 @@ final class LeaseBoundsStore {
     }
 
     /**
-     * Records that this version of the bounds has existed, and returns the highest version seen so far. After a restore
-     * of etcd, the stored version is lower than that.
+     * Records a value of the write counter ("version") that is stored with the lease bounds, and returns the highest
+     * value seen so far. A lower counter in the Secret reveals that etcd was restored from a backup.
      */
     long recordAndGetHighestSeenVersion(long version) {
         return highestSeenVersion.accumulateAndGet(version, Math::max);
     }
 
     /**
-     * Returns the bounds as read by a request that started after this call. Concurrent callers share one request.
-     * Unlike {@link #update}, this method does not discard bounds of an outdated version, because other replicas rely
-     * on the stored bounds until they are removed.
+     * Reads the lease bounds from their Secret, with an API request that starts after this call. Concurrent callers
+     * share one request.
+     *
+     * <p>A restore of etcd can set back the write counter that is stored with the bounds. {@link #update} then discards
+     * the bounds. This method still returns them, because other operator replicas rely on them for as long as they are
+     * in the Secret.
      */
     LeaseBounds read(RedisNodeSet set) {
         long calledAt = System.nanoTime();
@@ -114,10 +124,10 @@ final class LeaseBoundsStore {
     }
 
     /**
-     * Makes one attempt to update the bounds in this Secret. Discards stored bounds of an older version than the known
-     * one.
+     * Makes one attempt to update the lease bounds in this Secret. The bounds are stored with a write counter. If that
+     * counter is below {@code knownVersion}, etcd was restored, and the change is applied to empty bounds instead.
      *
-     * @param knownVersion the highest version seen before the Secret was read
+     * @param knownVersion the highest write counter seen before the Secret was read
      */
     private LeaseBounds update(Secret secret, long knownVersion, UnaryOperator<LeaseBounds> change) {
         LeaseBounds before = parseUnlessCopiedOrRestored(secret);

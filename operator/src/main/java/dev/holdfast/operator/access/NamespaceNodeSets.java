@@ -339,9 +339,9 @@ public final class NamespaceNodeSets {
     }
 
     /**
-     * Returns the users without those of deleted namespaces, which are removed in stages. Such a namespace may be
-     * recreated while one of its old pods is partitioned and still holds a lock. So its user can log in for one more
-     * {@code maxLeaseDuration}, and its keys stay for the same time again.
+     * Returns the Redis ACL users without those of deleted namespaces, which are removed in stages. Such a namespace
+     * may be recreated while one of its old pods is partitioned and still holds a lock. So its user can log in for one
+     * more {@code maxLeaseDuration}, and its Redis keys are deleted another {@code maxLeaseDuration} later.
      */
     private List<NodeUser> withoutDeletedNamespaces(RedisNodeSet set, NodeSetSecrets secrets, List<NodeUser> users) {
         List<NodeUser> staying = new ArrayList<>();
@@ -361,8 +361,9 @@ public final class NamespaceNodeSets {
     }
 
     /**
-     * Advances the removal of a deleted namespace's user: first its passwords, then its keys, each after a wait for
-     * leases to expire. Returns the user to keep, or empty once it is fully removed.
+     * Advances the removal of a deleted namespace's Redis ACL user by one step. The first step removes the user's
+     * passwords, and the second deletes the namespace's Redis keys. Each step first waits for leases to expire. Returns
+     * the user to keep, or empty once it is fully removed.
      */
     private Optional<NodeUser> advanceUserRemoval(RedisNodeSet set, NodeSetSecrets secrets, NodeUser user) {
         assert userChangeLock.isHeldByCurrentThread();

@@ -212,9 +212,9 @@ final class NodeSetSecrets {
 
     /**
      * Whether the password in the sidecars' Secret may come from another node set, for example through a restored
-     * backup, and so must not be reused. That applies to a Redis user that has no password yet, if the Secrets were
-     * copied or the set does not own this one. A set that has merely lost its nodes' Secret keeps the sidecars'
-     * password.
+     * backup, and so must not be reused. True if the Redis ACL user has no password yet, and either
+     * {@code wereSecretsCopied} is true or the sidecars' Secret has no owner reference to this set. So if only the
+     * Secret of the Redis nodes was lost, the sidecars keep their password.
      */
     private static boolean mayHavePasswordOfOtherSet(
             RedisNodeSet set, SidecarPassword sidecarPassword, boolean wereSecretsCopied) {
@@ -318,9 +318,9 @@ final class NodeSetSecrets {
     }
 
     /**
-     * Whether a password rotation is in progress: the Redis nodes still accept the old password of a user whose
-     * sidecars have a new one. Ignores passwords that are in no Secret, because a namespace may reject its Secret
-     * forever.
+     * Whether a password rotation is in progress: for some Redis ACL user, the sidecars' Secret has the new password
+     * while the Redis nodes still accept the old one too. A rotation does not count until the new password is in that
+     * Secret, because a namespace may reject writes of the Secret forever.
      */
     boolean isRotatingPassword(RedisNodeSet set, NodeFiles files) {
         return files.users().stream()
@@ -363,7 +363,10 @@ final class NodeSetSecrets {
         }
     }
 
-    /** Returns the namespace of a user on the cluster's Redis. Empty for the user of a single-namespace set. */
+    /**
+     * Returns the namespace that a Redis ACL user of the cluster's Redis belongs to. Empty for the ACL user of a node
+     * set that serves only one namespace.
+     */
     static Optional<String> namespaceOf(NodeUser user) {
         return user.name().startsWith(NAMESPACE_USER_PREFIX)
                 ? Optional.of(user.name().substring(NAMESPACE_USER_PREFIX.length()))

@@ -112,8 +112,9 @@ public final class Quarantines {
     }
 
     /**
-     * Synchronizes the highest known version of the lease bounds with its copy on the Redis nodes, which survives a
-     * restart of the operator. Call it before {@link #reconcileLeaseBounds}.
+     * Synchronizes the write counter ("version") of the stored lease bounds between this process and the Redis nodes:
+     * both keep the highest value. That counter reveals a restore of etcd, and its copy in Redis survives a restart of
+     * the operator. Call this method before {@link #reconcileLeaseBounds}.
      *
      * @param areAllNodesReachable whether all Redis nodes respond. If not, the call does nothing once any earlier call has
      *     succeeded, because waiting for an unresponsive node would delay the start of a quarantine
@@ -187,10 +188,12 @@ public final class Quarantines {
     }
 
     /**
-     * Returns the quarantine that one namespace needs: the greater of its stored lease bound and what its current lock
-     * configurations need. Those count too, because an older operator that has just lost its leadership may have
-     * written one without raising the bound. Read them before the bound: the bound is raised before a configuration is
-     * replaced, so this order cannot miss a lease.
+     * Returns how long a restarted Redis node must stay in quarantine for one namespace. That is the greater of the
+     * namespace's stored lease bound and the quarantine that its current lock configurations need.
+     *
+     * <p>The configurations are checked too, because an older operator that has just lost its leadership may have
+     * written one without raising the bound. They are read before the bound. The bound is raised before a configuration
+     * is replaced, so this order cannot miss a lease.
      */
     private Duration readRequiredQuarantine(RedisNodeSet set, String uid, String namespace) {
         if (lastKnownLeaseBounds.confirmedLeaseBound(uid).isEmpty()) {

@@ -9,10 +9,12 @@ import java.util.Optional;
 import java.util.function.Predicate;
 
 /**
- * A shortage of memory or connections on the cluster's Redis, and the namespaces that it blocks.
+ * A shortage of memory or connections on the cluster's Redis, and the namespaces that it blocks. When a Redis node is
+ * full, namespaces within their memory quota can still use a reserve.
  *
- * @param blockedNamespaces the namespaces that cannot acquire locks, because they have filled a majority of the Redis nodes
- * @param blocksAllNamespaces whether the memory that is set aside for namespaces within their quota is used up too
+ * @param blockedNamespaces the namespaces that cannot acquire locks, because they exceed their memory quota while at
+ *     least half of the Redis nodes are full
+ * @param blocksAllNamespaces whether the reserve is used up too, so that no namespace can acquire locks
  */
 record ResourceShortage(CapacityCondition condition, List<String> blockedNamespaces, boolean blocksAllNamespaces) {
     static Optional<ResourceShortage> of(List<Load> loads, List<NodeUser> users) {

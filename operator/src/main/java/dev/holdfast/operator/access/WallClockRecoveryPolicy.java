@@ -86,9 +86,9 @@ final class WallClockRecoveryPolicy {
     }
 
     /**
-     * Stores the current time as that of the last clock-based end of a quarantine. Call it before any Redis node leaves
-     * quarantine, so that other replicas know of it. Returns false if the previous one was less than
-     * {@code maxLeaseDuration} ago, or if the time could not be stored.
+     * Records in the Redis nodes' Secret that a quarantine now ends early by relying on wall clocks. Call it before any
+     * Redis node leaves quarantine, so that other operator replicas know of it. Returns false if the last such record
+     * is less than {@code maxLeaseDuration} old, or if the new one could not be stored.
      */
     private boolean tryRecordThatQuarantineEndsEarly(RedisNodeSet set, Duration maxLeaseDuration) {
         Instant now = wallClock.instant();

@@ -23,8 +23,10 @@ public final class Orphans {
     private Orphans() {}
 
     /**
-     * Whether an object has no owner. Response trimming removes references to owners other than Holdfast's. The result
-     * is still correct for cached objects, because an object that has only such owners is never cached.
+     * Whether an object has no owner reference.
+     *
+     * <p>The operator's client strips references to owners other than locks and node sets from API responses. That
+     * cannot make a cached object look like an orphan, because an object that has only such owners is never cached.
      */
     public static boolean isOrphan(HasMetadata object) {
         return object.getMetadata().getOwnerReferences().isEmpty();

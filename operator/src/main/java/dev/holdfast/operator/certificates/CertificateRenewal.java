@@ -27,7 +27,8 @@ public final class CertificateRenewal {
         /** The webhook's certificate. It is short-lived, because the operator loads a renewed one without a restart. */
         WEBHOOK("webhook", Duration.ofDays(30)),
         /**
-         * The Redis nodes' certificate. It is valid as long as the CA, because loading a new one replaces the nodes.
+         * The Redis nodes' certificate. It has the same lifetime as the CA, because a renewal requires a restart of all
+         * Redis pods.
          */
         NODES("nodes", CertificateAuthority.CA_LIFETIME);
 

@@ -134,7 +134,12 @@ public final class LimitedHttpServer extends ConnectionLimiter<ClientConnection>
         }
     }
 
-    /** Chooses the connection to evict: the oldest one of the client address with the highest weighted usage. */
+    /**
+     * Chooses the connection to close when a limit is reached. Sums {@code usage} per client IP address, with slow
+     * connections multiplied by {@link #SLOW_CONNECTION_EVICTION_WEIGHT}. Of the address with the highest sum, returns
+     * the connection that has gone longest without starting or finishing a request phase (receiving, awaiting the
+     * response, idle).
+     */
     private static ClientConnection chooseConnectionToEvict(
             Collection<ClientConnection> candidates, ToLongFunction<ClientConnection> usage) {
         long now = System.nanoTime();

@@ -40,9 +40,9 @@ import org.slf4j.LoggerFactory;
 final class ClusterNodeSetApplier {
 
     /**
-     * The annotation with a hash of the last applied configuration. An unchanged configuration is not applied again, so
-     * that users can edit the set. If some fields were rejected, their names are hashed too. The annotation then
-     * differs from the configuration's hash, so every operator version retries them.
+     * The annotation on the node set with a hash of the Helm values that were last applied. Values with the same hash
+     * are not applied again, so that users can edit the set. If the API server rejected some fields, their names are
+     * included in the hash. It then never matches the values, so any operator version retries those fields.
      */
     private static final String APPLIED_HASH_ANNOTATION = "holdfast.dev/applied";
 

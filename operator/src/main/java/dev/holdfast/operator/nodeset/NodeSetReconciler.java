@@ -82,8 +82,9 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
     /**
      * The cached credentials of an external node set.
      *
-     * @param setUidAndGeneration the set's UID and generation. The credentials are used only for this version, because another spec
-     *     may name servers that must not receive the password
+     * @param setUidAndGeneration the set's {@code metadata.uid} and {@code metadata.generation}. The credentials are
+     *     reused only while both are unchanged, because an edited spec may name servers that must not receive the
+     *     password
      */
     private record CachedCredentials(String setUidAndGeneration, NodeClient.Credentials credentials) {}
 

@@ -305,8 +305,8 @@ final class NodeSetReconciliation {
     }
 
     /**
-     * Evicts one pod with an outdated template if that is safe. Returns whether all pods are up to date and no CA
-     * change is delaying restarts.
+     * Evicts one Redis pod with an outdated template, if the quorum can spare it now. Returns true if all pods are up
+     * to date, and restarts are not on hold while a new CA certificate propagates to the sidecars.
      */
     private boolean replaceOutdatedPod(
             NodeFiles files,
@@ -322,8 +322,9 @@ final class NodeSetReconciliation {
     }
 
     /**
-     * Evicts one Redis pod that shares its Kubernetes node with another, if that is safe. The PodDisruptionBudget is
-     * checked first, because the number of such evictions is limited and even a rejected one would count.
+     * Evicts one Redis pod that shares its Kubernetes node with another, provided that all Redis nodes are up to date
+     * and count toward the quorum, and that this reconciliation has had no errors. The PodDisruptionBudget is checked
+     * first, because the number of such evictions is limited and even a rejected one would count.
      */
     private Optional<SpreadCondition> spreadPods(
             PlacementAnalysis placement,

@@ -33,7 +33,7 @@ final class NodeSetStatusBuilder {
     /** The state of each Redis node. Empty before the bootstrap, and if the nodes' Secret could not be written. */
     final List<Node> nodes;
 
-    /** The classified reason why a Redis node does not count toward the quorum, by node name. */
+    /** The machine-readable cause of why a Redis node does not count toward the quorum, by node name. */
     Map<String, FailureCause> failureCausesByNode = Map.of();
 
     /**

@@ -33,7 +33,10 @@ record NonVotingNodes(List<Node> nodes) {
                 nodeStates.stream().filter(node -> node.state() != State.Voting).toList());
     }
 
-    /** Returns the condition reason if a known misconfiguration keeps a Redis node out of the quorum. */
+    /**
+     * Returns the {@code reason} for the node set's status condition, such as {@code Replication}, if a known
+     * misconfiguration keeps a Redis node out of the quorum.
+     */
     Optional<String> misconfigurationReason(Map<String, FailureCause> causes) {
         return MISCONFIGURATION_REASONS.stream()
                 .filter(mistake -> nodes.stream().anyMatch(node -> causes.get(node.name()) == mistake.getKey()))

@@ -94,9 +94,9 @@ final class Ownership {
     }
 
     /**
-     * Whether an object has this {@code app.kubernetes.io/name} label and no owner at all. An empty list of owners does
-     * not count. The API server never sends one, so it means that the object has other owners, which trimming has
-     * removed.
+     * Whether an object's label {@code app.kubernetes.io/name} equals {@code appName}, and it has no
+     * {@code ownerReferences} field. An empty list in that field gives false: the API server never sends one, so the
+     * object had owners that response trimming has removed.
      */
     private static boolean isOrphan(JsonNode resource, String appName) {
         return !resource.path("metadata").has("ownerReferences")

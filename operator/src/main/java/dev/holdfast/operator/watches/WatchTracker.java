@@ -102,10 +102,15 @@ public final class WatchTracker {
     }
 
     /**
-     * Handles HTTP 403 for a watch. If the operator can do without that watch, it stops tracking it, so that it does
-     * not count as stale forever. That applies to a watch in one namespace, because deleting a namespace removes the
-     * operator's permissions there. It also applies to the optional watch on Kubernetes nodes. A 403 is ignored while
-     * no other watch is open, because an API server that is starting rejects all requests.
+     * Handles HTTP 403 for a watch. Stops tracking the watch if the operator can do without it, so that it does not
+     * count as stale forever. The operator can do without:
+     *
+     * <ul>
+     *   <li>a watch in a single namespace, because deleting a namespace removes the operator's permissions there
+     *   <li>the optional watch on Kubernetes nodes
+     * </ul>
+     *
+     * <p>Does nothing while no other watch is open, because an API server that is starting rejects all requests.
      */
     synchronized void onForbidden(String path) {
         boolean isDispensable = path.contains("/namespaces/") || path.endsWith("/nodes");

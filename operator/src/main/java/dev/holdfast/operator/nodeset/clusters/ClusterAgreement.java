@@ -21,8 +21,9 @@ import java.util.stream.Stream;
 public record ClusterAgreement(String reason, String message) {
 
     /**
-     * Annotation on a shared node set that lets this cluster take over the name of a former cluster. Its value is the
-     * identity of that cluster.
+     * Annotation on a multi-cluster node set that lets this Kubernetes cluster take over the cluster name under which a
+     * former cluster is registered in Redis. Its value is the former cluster's ID, the UID of its {@code kube-system}
+     * namespace.
      */
     static final String REPLACES_CLUSTER_ANNOTATION = "holdfast.dev/replaces-cluster";
 
@@ -40,8 +41,8 @@ public record ClusterAgreement(String reason, String message) {
     private static final String REASON_MAX_LEASE_MISMATCH = "OtherMaxLease";
 
     /**
-     * The failure reasons in order of precedence. Misconfigurations come first, because an unreached node may be
-     * temporary.
+     * The {@code reason} values of a false {@code ClustersAgree} condition. If several apply, the first is reported.
+     * Misconfigurations come first, because a Redis node may be unreachable only temporarily.
      */
     private static final List<String> REASON_PRECEDENCE =
             List.of(REASON_MAX_LEASE_MISMATCH, REASON_SERVER_MISMATCH, REASON_NODE_NOT_REACHED);

@@ -50,8 +50,9 @@ final class LocalNodeRestart {
     }
 
     /**
-     * Updates the readiness of the local node's pod, and evicts the pod if it is outdated and that is safe. The
-     * returned plan counts only this cluster's node.
+     * Updates the readiness gate of this cluster's Redis pod, and evicts the pod if its template is outdated. Unless
+     * {@link #canSkipRestartLock} is true, the eviction waits until all Redis nodes count toward the quorum and this
+     * cluster holds the cross-cluster restart lock. The returned plan counts only this cluster's node.
      */
     ReplacementPlan updatePodReadinessAndEvictIfOutdated(
             LocalNodeSnapshot localNodeSnapshot, Credentials credentials, List<Node> nodeStates, ApplyErrors errors) {
@@ -96,10 +97,16 @@ final class LocalNodeRestart {
     }
 
     /**
-     * Whether this cluster's Redis node can be restarted without the cross-cluster restart lock. That is the case if it
-     * is quarantined or not running. It is also the case if it runs with outdated credentials, because the lock cannot
-     * be acquired on such nodes until they restart. A running node that this operator merely cannot reach needs the
-     * lock, because it may still serve other clusters.
+     * Whether this cluster's Redis node can be restarted without the cross-cluster restart lock. True in these cases:
+     *
+     * <ul>
+     *   <li>The node is quarantined, so it does not count toward the quorum anyway.
+     *   <li>The node is unreachable, and its containers are not ready.
+     *   <li>The node runs with an outdated password or certificate. The lock cannot be acquired on such nodes until
+     *       they restart.
+     * </ul>
+     *
+     * <p>Any other unreachable node needs the lock, because it may still serve other clusters.
      */
     static boolean canSkipRestartLock(Node localNodeState, Pod pod) {
         String reason = Objects.requireNonNullElse(localNodeState.reason(), "");

@@ -131,7 +131,7 @@ public final class LocalNodes {
 
     /**
      * Makes the pod of this cluster's Redis node Ready or not, depending on whether the node counts toward the quorum.
-     * Also replaces the pod if its template is outdated and that is safe now.
+     * Also evicts the pod if its template is outdated and the quorum can spare the node now.
      */
     public ReplacementPlan updatePodReadinessAndEvictIfOutdated(
             LocalNodeSnapshot localNodeSnapshot,

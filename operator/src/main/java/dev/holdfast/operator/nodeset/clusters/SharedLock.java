@@ -7,8 +7,9 @@ import java.util.Optional;
 import java.util.Set;
 
 /**
- * A snapshot of one multi-cluster lock, read from the Redis nodes at most a few seconds ago. A <em>description</em> is the
- * text that a cluster's operator publishes about a lock for the other clusters.
+ * A snapshot of one multi-cluster lock, read from the Redis nodes at most a few seconds ago. A <em>description</em> is
+ * a serialized {@code ClusterLockReport}, in which a cluster's operator tells the other clusters whether its lock uses
+ * the shared node set, and how many candidate pods it has.
  *
  * @param localClusterExclusionReason why this cluster may not use the node set, if it may not
  * @param isPublishedToOtherClusters whether a quorum of nodes has registered this cluster under its name, and stored its description of the lock

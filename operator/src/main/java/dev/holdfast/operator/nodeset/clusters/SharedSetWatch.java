@@ -50,9 +50,10 @@ final class SharedSetWatch implements AutoCloseable {
     private volatile boolean stopped;
 
     /**
-     * This cluster's description of each lock, by lock name. A description is a short text for the other clusters. It
-     * appears here only if a quorum of Redis nodes had stored it before {@link #otherClusterReports} was read. So if
-     * two clusters both wait until their description is in this map, at least one of them sees the other's.
+     * The serialized {@code ClusterLockReport} ("description") that this cluster has published for each lock, by lock
+     * name. A description appears here only if a quorum of Redis nodes had stored it before
+     * {@link #otherClusterReports} was read. So if two clusters both wait until their description is in this map, at
+     * least one of them sees the other's.
      */
     private volatile Map<String, String> publishedDescriptionsByLock = Map.of();
 

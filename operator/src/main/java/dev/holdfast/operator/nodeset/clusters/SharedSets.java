@@ -56,20 +56,21 @@ public final class SharedSets implements AutoCloseable {
         Set<String> lockNamesOn(RedisNodeSet set);
 
         /**
-         * Returns a description of each lock in the set's namespace, by lock name. It is a short text that describes the
-         * lock to the other clusters. It must not contain spaces.
+         * Returns the serialized {@code ClusterLockReport} of each lock in the set's namespace, by lock name. It tells
+         * the other clusters whether the lock uses the shared node set, and how many candidate pods it has. It must not
+         * contain spaces.
          */
         Map<String, String> lockDescriptionsToPublish(RedisNodeSet set);
 
         /**
-         * Given one cluster's published descriptions of its locks, by lock name, returns the names of those that use
-         * the shared node set.
+         * Given the serialized {@code ClusterLockReport} of each of one cluster's locks, by lock name, returns the
+         * names of the locks that use the shared node set.
          */
         Set<String> namesOfLocksOnSharedSet(Map<String, String> lockDescriptions);
 
         /**
-         * Called when the lock's state in Redis has changed, or its description has become visible to the other
-         * clusters.
+         * Called when the lock's state in Redis has changed, or this cluster's report about the lock has become visible
+         * to the other clusters.
          */
         void onLockChanged(ResourceID lock);
     }
@@ -152,16 +153,16 @@ public final class SharedSets implements AutoCloseable {
     }
 
     /**
-     * Returns the descriptions that other clusters have published in Redis for their lock of this name. In this
-     * cluster, the lock may use a different node set.
+     * Returns the serialized {@code ClusterLockReport} that each other cluster has published in Redis for its lock of
+     * this name. In this cluster, the lock may use a different node set.
      */
     public Stream<String> otherClusterLockDescriptions(RedisNodeSet set, String lock) {
         return watchOf(set).stream().flatMap(watch -> watch.otherClusterLockDescriptions(lock));
     }
 
     /**
-     * Returns the description that this cluster has published for a lock. Empty unless the other clusters could already
-     * see it when this cluster last read their descriptions from Redis.
+     * Returns the serialized {@code ClusterLockReport} that this cluster has published in Redis for a lock. Empty
+     * unless a quorum of Redis nodes had stored it before this cluster last read the other clusters' reports.
      */
     public Optional<String> publishedLockDescription(RedisNodeSet set, String lock) {
         return watchOf(set).flatMap(watch -> watch.publishedLockDescription(lock));

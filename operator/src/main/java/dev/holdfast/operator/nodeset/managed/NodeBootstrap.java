@@ -176,11 +176,16 @@ public final class NodeBootstrap {
         }
 
         /**
-         * Reads the progress from the set's status, or returns empty if there is no status.
+         * Reads the bootstrap progress from the set's status conditions, or returns empty if there is no status.
          *
-         * <p>The nodes count as new only if there is no status, or if every condition says that no node has voted.
-         * Otherwise sidecars may have used them, and a second bootstrap would forget their leases. An unknown reason,
-         * written by another operator version, therefore counts as a bootstrap in progress.
+         * <p>A second bootstrap would forget the leases of sidecars that already use the Redis nodes. So a set with a
+         * status may be bootstrapped only if its conditions say that the bootstrap has not begun. In doubtful cases:
+         *
+         * <ul>
+         *   <li>A false condition with an unknown {@code reason}, written by another operator version, counts as a
+         *       bootstrap in progress.
+         *   <li>A status without a bootstrap condition counts as a skipped bootstrap.
+         * </ul>
          */
         public static Optional<Progress> fromStatus(RedisNodeSet set) {
             if (set.getStatus() == null) {

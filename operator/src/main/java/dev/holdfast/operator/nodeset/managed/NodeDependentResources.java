@@ -41,8 +41,9 @@ public final class NodeDependentResources {
     }
 
     /**
-     * Whether a Secret belongs to this node set. A Secret without an owner counts only if the set is already
-     * bootstrapped. Otherwise it was restored from a backup together with the set.
+     * Whether a Secret belongs to this node set: it has an owner reference to the set, or it has no owner and the set
+     * is already bootstrapped. If the set is not bootstrapped yet, an ownerless Secret was restored from a backup
+     * together with the set, and belongs to the original set.
      */
     public static boolean ownsSecret(RedisNodeSet set, Secret secret) {
         return secret.hasOwnerReferenceFor(set) || (Orphans.isOrphan(secret) && NodeBootstrap.isBootstrapped(set));

@@ -55,7 +55,8 @@ public final class NodeReplacement implements NodeSpreader.Evictor {
     }
 
     /**
-     * Evicts the next Redis pod with an outdated template, if that is safe now.
+     * Evicts the next Redis pod with an outdated template, if {@link ReplacementPlan} finds that the quorum can spare
+     * it and no Redis pod is terminating.
      *
      * @param statefulSets the set's StatefulSets, read before the nodes were inspected
      * @param blockedUntil no pod is replaced before this time, because sidecars may not trust its new certificate yet
@@ -87,8 +88,9 @@ public final class NodeReplacement implements NodeSpreader.Evictor {
         return plan;
     }
 
-    /** Whether any of these Redis node StatefulSets has a terminating pod. Such a pod may still respond, but is about to drop out of the
-     * quorum.
+    /**
+     * Whether any of these Redis node StatefulSets has a terminating pod. Such a pod may still respond, but is about to
+     * drop out of the quorum.
      */
     @Override
     public boolean hasTerminatingPod(List<StatefulSet> nodes) {
@@ -152,7 +154,10 @@ public final class NodeReplacement implements NodeSpreader.Evictor {
                 && Objects.requireNonNullElse(node.getStatus().getReadyReplicas(), 0) > 0;
     }
 
-    /** Evicts a node's pod if its template is outdated. The caller must have checked that this is safe. */
+    /**
+     * Evicts a Redis node's pod if its template is outdated. The caller must have checked that the quorum can spare the
+     * node.
+     */
     public void evictIfOutdated(RedisNodeSet set, StatefulSet node) {
         Pod pod = pod(node.getMetadata()).get();
         if (pod == null || pod.getMetadata().getDeletionTimestamp() != null) {

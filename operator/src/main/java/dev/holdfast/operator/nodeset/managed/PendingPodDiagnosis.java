@@ -20,8 +20,8 @@ import java.util.stream.Stream;
 public record PendingPodDiagnosis(Collection<Pod> pods) {
 
     /**
-     * Returns the node's status, with the reason replaced by the pod's if the node is unreachable and its pod is
-     * Pending.
+     * Returns the Redis node's status entry. If the node is unreachable and its pod is Pending, the connection error in
+     * the entry is replaced by an explanation of why the pod is Pending.
      */
     public Node withReasonWhyPodIsPending(Node node) {
         return pods.stream()

@@ -77,8 +77,8 @@ final class MoveTargetFinder {
     }
 
     /**
-     * Whether the Kubernetes node that runs all Redis pods is the only one outside the control plane. Cordoned and
-     * failed nodes count as further nodes, because the cluster is meant to have them.
+     * Whether all Redis pods run on one Kubernetes node, and the cluster has no other worker node. A cordoned or failed
+     * worker node makes the result false too, because the cluster is meant to have that node.
      */
     private boolean hasSingleKubernetesNode(Placement placement) {
         String used = placement.kubernetesNodesWithSeveralRedisNodes().getFirst();

@@ -72,9 +72,10 @@ public enum SpreadRule {
     }
 
     /**
-     * Whether it is safe to apply {@link #SEPARATE_HOSTS_REQUIRED}. Redis pods that share a Kubernetes node may have nowhere
-     * else to go. Under the hard rule, each of them would stay Pending after a restart, and the set would eventually
-     * lose its quorum. So a set in use gets the rule only once each pod has its own Kubernetes node, and then keeps it.
+     * Whether {@link #SEPARATE_HOSTS_REQUIRED} can be applied without endangering the quorum. Redis pods that share a
+     * Kubernetes node may have nowhere else to go. Under the hard rule, each of them would stay Pending after a
+     * restart, and the set would eventually lose its quorum. So a bootstrapped set gets the rule only once each pod has
+     * its own Kubernetes node, and then keeps it.
      */
     private static boolean canRequireSeparation(
             boolean isBootstrapped, Collection<StatefulSet> existing, Placement placement) {

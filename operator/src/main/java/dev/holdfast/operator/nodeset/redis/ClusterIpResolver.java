@@ -31,10 +31,12 @@ final class ClusterIpResolver {
     private final NodeResolver resolver = NodeResolver.ofServices(this::clusterIp);
 
     /**
-     * Caches the ClusterIP of a managed node, and returns its endpoint. Only a node of the cluster-wide node set also
-     * gets its ClusterIP Service as a fallback host. Older sidecars do not use that Service for other sets. If the
-     * operator used it there, it would reach a replaced node before they do, and evict the next one too early; see
-     * decision 66 in docs/decisions.md.
+     * Caches the ClusterIP of a managed Redis node, and returns the endpoint to connect to. For the cluster-wide node
+     * set, that endpoint has the node's ClusterIP Service as a fallback host.
+     *
+     * <p>Other sets get no fallback host, because older sidecars use none for them. With one, the operator would reach
+     * a replaced Redis pod before those sidecars do, and would evict the next pod too early; see decision 66 in
+     * docs/decisions.md.
      */
     Endpoint registerEndpoint(Endpoint node, RedisNodeSet set) {
         if (set.getSpec().external() != null) {

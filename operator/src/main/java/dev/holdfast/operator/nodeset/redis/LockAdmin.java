@@ -135,10 +135,11 @@ public final class LockAdmin {
     }
 
     /**
-     * Releases the leases of a terminated pod; see {@link EndedLeases#release}. The next holder still waits for
-     * {@code lockDelay}, because the old sidecar may have ended before the validity that it granted, and a query that
-     * relies on it may still be running. Runs asynchronously, so that an unresponsive Redis node does not delay
-     * updating the Service for the next holder.
+     * Releases the leases of a terminated pod in Redis; see {@link EndedLeases#release}. Runs asynchronously, so that
+     * an unresponsive Redis node does not delay updating the Service for the next holder.
+     *
+     * <p>The next holder still waits for {@code lockDelay}. The pod may have died while its application was allowed to
+     * use the lock, and a database query that it started may still be running.
      */
     public void releaseLeasesAsync(
             RedisNodeSet set,
