@@ -57,8 +57,8 @@ public record CandidateReport(Cause cause, String message) {
         /** Parses the cause from a condition's reason and report text. See {@link ConditionMessage#cause}. */
         static Optional<Cause> of(@Nullable String reason, String text) {
             Matcher found = CAUSE_CODE_PATTERN.matcher(text);
-            // Prefer the cause in the message to the condition's reason, because the oldest sidecars (compatibility
-            // format 0) write the reason NotHeld for every cause.
+            // Look for the cause in the message text first, and only then in the pod condition's reason field. The
+            // oldest sidecars (compatibility format 0) set that field to NotHeld whatever the cause.
             Optional<Cause> byMessage = found.find()
                     ? findFirst(cause -> cause.causeCodeInMessage.equals(found.group(1)))
                     : findFirst(
@@ -72,7 +72,7 @@ public record CandidateReport(Cause cause, String message) {
         }
     }
 
-    /** Returns the condition's reason, which is one of {@link ConditionReasons}. */
+    /** Returns the value for the pod condition's {@code reason} field, one of {@link ConditionReasons}. */
     public String reason() {
         return cause.conditionReason;
     }

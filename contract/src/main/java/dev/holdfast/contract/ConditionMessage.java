@@ -34,8 +34,8 @@ public record ConditionMessage(int nextShards, Set<Flag> flags, String report) {
     private static final Pattern READY_FOR_SHARD_COUNT_PATTERN = Pattern.compile("ready for ([1-9]\\d{0,8}) shards; ");
 
     /**
-     * Facts about a pod that the condition's reason does not show, in the order in which they are written. Add new
-     * flags at the end, because a parser stops at the first flag that it does not know.
+     * A fact about a pod, written as a short phrase near the start of its condition's message. Flags are written in
+     * declaration order. Add new flags at the end, because a parser stops at the first flag that it does not know.
      */
     public enum Flag {
         /** The application runs under holdfast-run. Released operators expect this flag at the start of the message. */
@@ -56,7 +56,9 @@ public record ConditionMessage(int nextShards, Set<Flag> flags, String report) {
          * application is not using the lock hands it over to such a pod.
          */
         ASKING("asking, "),
-        /** The sidecar is using a {@link LockFile#handOverTimeout} from the lock's settings, instead of its default. */
+        /**
+         * The sidecar has applied the lock's custom {@link LockFile#handOverTimeout}, instead of the default timeout.
+         */
         HAND_OVER_TIMEOUT("with handOverTimeout, ");
 
         private final String text;
@@ -66,9 +68,11 @@ public record ConditionMessage(int nextShards, Set<Flag> flags, String report) {
         }
 
         /**
-         * Whether this flag appears in the message of a pod that, for the given cause, does not hold the lock. No flag
-         * is written while a sidecar starts or stops, because released operators recognize those states by the
-         * message's first word.
+         * Whether this flag may be written into the condition message of a pod that does not hold the lock. Most flags
+         * apply only to a campaigning pod. A starting or stopping sidecar writes no flags, because released operators
+         * recognize those two states by the message's first word.
+         *
+         * @param cause why the pod does not hold the lock
          */
         private boolean isWrittenForNonHolder(Cause cause) {
             return switch (this) {

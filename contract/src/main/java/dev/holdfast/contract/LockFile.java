@@ -262,8 +262,10 @@ public record LockFile(
 
     /**
      * Returns the quarantine that this lock needs: how long a Redis node must not grant it after losing its data. By
-     * then, every lease that a sidecar of any version could take with this file has expired. For a Shards lock it lasts
-     * two leases, which is how long Redis keeps a pod's entry in the lock's member list.
+     * then, every lease that a sidecar of any version could take with this file has expired. A Shards lock needs two
+     * lease durations instead of one, because that is how long Redis keeps a pod's entry in the roster (the list of the
+     * pods that share the shards). The result includes {@code lockDelay}, and is capped at the node set's maximum lease
+     * duration.
      */
     public Duration quarantine() {
         Duration lease = switch (mode) {
@@ -392,8 +394,8 @@ public record LockFile(
     }
 
     /**
-     * The event that shows that a pod could do the work of a Leader lock. Until it has happened once, the pod has the
-     * low priority {@code idle} among the lock's standbys.
+     * The event that ends a new pod's low election priority. A pod starts with the priority {@code idle}, so that other
+     * standbys get a Leader lock first, until this event shows that its application is able to work.
      */
     public enum IdleUntil {
         /** The pod has the priority {@code idle} until its application has requested the lock. */

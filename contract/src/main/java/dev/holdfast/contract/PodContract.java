@@ -105,8 +105,8 @@ public final class PodContract {
     public static final String RESIGN_ANNOTATION_PREFIX = "resign.holdfast.dev/";
 
     /**
-     * The successor that a {@link ResignRequest} names when its only purpose is to make the holder of a suspended lock
-     * release it. It is a placeholder, not a real pod.
+     * A placeholder pod name for the successor in a {@link ResignRequest}. It is used to make the holder of a suspended
+     * lock release the lock, when no real pod should take over.
      */
     public static final String SUSPENDING_SUCCESSOR = "holdfast-suspend";
 
@@ -117,8 +117,9 @@ public final class PodContract {
     public static final String HAND_OVER_ANNOTATION = "holdfast.dev/hand-over";
 
     /**
-     * The lock annotation that declares, with the value {@code true}, that a lock is local to this cluster. The lock
-     * then needs no {@code nodeSet}, even though its namespace has a shared node set.
+     * The lock annotation that declares, with the value {@code true}, that only this Kubernetes cluster uses the lock.
+     * If a namespace has a node set that several clusters share, the operator otherwise holds back a new lock that does
+     * not name that set, because each cluster could then have its own holder.
      */
     public static final String THIS_CLUSTER_ONLY_ANNOTATION = "holdfast.dev/this-cluster-only";
 
@@ -160,7 +161,8 @@ public final class PodContract {
 
     /**
      * Returns the name of the pod annotation in which the operator records that it has asked this pod to hand the lock
-     * over. The value is the pod's fencing token, followed by the cause if that is not a rollout.
+     * over. The value is the pod's fencing token. For a hand-over that no rollout has caused, the cause follows the
+     * token.
      */
     public static String rolloutAnnotation(String lock) {
         return "rollout.holdfast.dev/" + lock;
