@@ -24,8 +24,8 @@ public interface ActiveTerm {
 
     /**
      * Records which worker does the work of this term, and saves its id with the lease. A hand-over that waits for the
-     * worker (see {@link #prolong}) then expects it to resign. If it does not, it may still be running, so the next
-     * holder waits for {@code lockDelay}.
+     * worker (see {@link #prolong}) then expects the worker to resign. A worker that has not resigned by the end of
+     * that wait may still be running, so the next holder waits for {@code lockDelay}.
      *
      * @param worker up to 64 letters, digits, hyphens and underscores
      * @throws IllegalArgumentException for any other name
@@ -48,8 +48,17 @@ public interface ActiveTerm {
 
     /**
      * Grants validity to a worker that is still stopping. Unlike {@link #promise}, it also extends the validity during
-     * a hand-over, up to the hand-over timeout. It extends nothing if the lock is paused, or if the application is
-     * unhealthy, is shutting down, or runs under a supervisor ({@link Election#supervise}).
+     * a hand-over, up to the hand-over timeout. Returns the remaining validity. During a hand-over, the validity is not
+     * extended in these cases:
+     *
+     * <ul>
+     *   <li>The election is suspended or stopping, or an {@link Election.Condition} such as health is not met.
+     *   <li>The application runs under a supervisor ({@link Election#supervise}).
+     *   <li>{@link #stopProlonging} has been called.
+     *   <li>For a shard: the pod has not renewed its roster entry in Redis for a whole lease.
+     *   <li>For a shard: {@link Shards#resize} is in progress.
+     *   <li>For a shard: {@link Shards#suspend} is in effect without {@link Shards#expectResize}.
+     * </ul>
      */
     Duration prolong();
 
@@ -57,9 +66,10 @@ public interface ActiveTerm {
     void stopProlonging();
 
     /**
-     * Makes a hand-over wait for the worker for one lease duration from now, because a step of its work may block for
-     * longer than its validity. This reservation is saved with the lease. The wait ends at the hand-over timeout, and
-     * applies only where {@link #prolong} would extend the validity.
+     * Reserves the lock for the worker for one lease duration from now: a hand-over does not release the lock before
+     * then. A worker needs this because one step of its work may block for longer than its granted validity. The
+     * reservation is saved with the lease, but does not outlast the hand-over timeout. It has no effect in the cases in
+     * which {@link #prolong} does not extend the validity.
      */
     void reserveForWorker();
 

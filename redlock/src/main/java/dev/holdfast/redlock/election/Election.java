@@ -27,9 +27,9 @@ import java.util.function.Supplier;
  * <ol>
  *   <li>Campaign: wait in the lock's queue. While a {@link Condition} is not met, only watch who holds the lock.
  *   <li>Lead: notify the observers, and grant the application a validity with each response.
- *   <li>Hand over: stop extending the validity, and wait until the granted validity has expired. An application that
- *       resigns skips this step, and a lost lease also skips the next one.
- *   <li>Release: notify the observers, wait for them, and release the lease.
+ *   <li>Hand over: stop extending the validity, and wait until the granted validity has expired. This step is skipped
+ *       if the application resigns or the lease is lost.
+ *   <li>Release: notify the observers, wait for them, and release the lease unless it is already lost.
  *   <li>Back off briefly, so that another process can acquire the lock. Then start again.
  * </ol>
  *
@@ -150,11 +150,14 @@ public final class Election implements AutoCloseable {
 
     /** A condition without which this process must not lead. */
     public enum Condition {
-        /** A container of the application runs, or none has been started yet. */
+        /**
+         * At least one of the application's containers is running. The condition also counts as met before the first
+         * container has started.
+         */
         RUNNING,
         /** The application reports that it is healthy. */
         HEALTHY,
-        /** The lock order is respected: this process holds all locks that it must hold before this one. */
+        /** This process holds all of its locks that precede this one in the fixed order in which it acquires locks. */
         IN_ORDER
     }
 
@@ -202,8 +205,8 @@ public final class Election implements AutoCloseable {
     }
 
     /**
-     * Undoes {@link #supervise}. Call it when the application's supervisor has exited for good, and is not running the
-     * application for a term.
+     * Declares that no supervisor process starts and stops the application any more, which undoes {@link #supervise}.
+     * Call it only when the supervisor has exited for good, and has left no application running as leader.
      *
      * @hidden
      */
@@ -214,7 +217,8 @@ public final class Election implements AutoCloseable {
     }
 
     /**
-     * Whether {@link #supervise} has taken effect.
+     * Whether a supervisor process starts and stops the application with each term. A call of {@link #supervise} shows
+     * here only after the election has processed it.
      *
      * @hidden
      */

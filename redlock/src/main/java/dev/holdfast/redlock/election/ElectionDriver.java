@@ -30,7 +30,7 @@ interface ElectionDriver {
      */
     boolean isRunning();
 
-    /** Whether the calling code is running on the event loop, as part of an input. */
+    /** Whether the calling code is running inside a task of the election's event loop. */
     boolean isOnEventLoop();
 
     /** Blocks until the election has stopped, or until the timeout. Returns at once before {@link #start}. */

@@ -59,8 +59,8 @@ public sealed interface ElectionEvent {
         /** The application is unhealthy or is not running. */
         UNHEALTHY,
         /**
-         * This process lost another lock, which comes before this one in the lock order and is a condition for holding
-         * it.
+         * This process has lost a prerequisite lock. A process with several locks acquires them in a fixed order, and
+         * may hold each one only while it holds all earlier ones.
          */
         OUT_OF_ORDER,
         /** The election was stopped or closed. */

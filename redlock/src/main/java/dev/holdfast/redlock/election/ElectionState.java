@@ -50,7 +50,8 @@ import org.jspecify.annotations.Nullable;
  *   <li>{@link Leading}: the acquired lease becomes a {@link Term}, and callers may grant validity from it.
  *   <li>{@link HandingOver}: the lease is still renewed, but the validity is extended only for a worker that is
  *       stopping. The election waits for the granted validity to expire, and then for the worker, up to the hand-over
- *       timeout. A resignation or a close skips this step, because the application has stopped. So does a lost lease.
+ *       timeout. This step is skipped if the lease is lost, and after a resignation or a close, which mean that the
+ *       application has stopped.
  *   <li>{@link Releasing}: the listeners receive {@link ElectionEvent.Lost}, and then the lease is released. Each of
  *       the two waits is limited by {@link #RELEASE_TIMEOUT}. After a backoff, the next campaign begins.
  * </ol>
@@ -82,9 +83,9 @@ import org.jspecify.annotations.Nullable;
 class ElectionState {
 
     /**
-     * The maximum time that a release waits for listeners, and then again for the Redis nodes. Even if this process
-     * gets very little CPU, that is long enough to notify the application of the loss before another holder starts. It
-     * is limited so that a hung listener cannot keep the lock.
+     * The timeout for each of the two waits when a lock is released: first for the listeners to handle the loss, and
+     * then for the Redis nodes to confirm the release. It keeps a hung listener from holding the lock forever. It is
+     * long enough for even a CPU-starved process to notify its application before another holder starts.
      */
     static final Duration RELEASE_TIMEOUT = Duration.ofSeconds(2);
 
@@ -114,8 +115,8 @@ class ElectionState {
     private volatile Optional<CompletableFuture<Boolean>> resumeResult = Optional.empty();
 
     /**
-     * A hand-over releases the lock only after this has completed. It is the application's exit if
-     * {@link Election#stop(CompletionStage)} was called, and otherwise already complete.
+     * A future that must complete before a hand-over may release the lock. By default it is already complete.
+     * {@link Election#stop(CompletionStage)} replaces it with one that completes when the application has exited.
      */
     private volatile CompletionStage<?> releaseAllowedFuture = CompletableFuture.completedFuture(null);
 
@@ -392,8 +393,8 @@ class ElectionState {
     }
 
     /**
-     * Begins a hand-over. If one is in progress, only updates it with these arguments, see {@link Term#requestEnd}.
-     * Returns whether this process leads.
+     * Begins a hand-over. If one is already in progress, only merges the arguments into it, see
+     * {@link Term#requestEnd}. Returns whether this process leads.
      */
     boolean handOver(Reason reason, String successor, Duration backoff) {
         Term term = phase.term();

@@ -43,15 +43,17 @@ record RosterEntry(
     private static final Comparator<RosterEntry> OLDEST_FIRST =
             Comparator.comparingLong(RosterEntry::joinedAtMicros).thenComparingLong(RosterEntry::sequence);
 
-    /** A pod's membership state. The names of the constants are part of the stored format. */
+    /**
+     * Whether a pod takes part in sharing a lock's shards. The names of the constants are part of the stored format.
+     */
     enum MemberState {
-        /** The pod is a member, and accepts more shards. */
+        /** The pod takes part in sharing the shards, and accepts more of them. */
         TAKES,
-        /** The pod is a member that keeps its shards, but accepts no more. */
+        /** The pod takes part in sharing the shards. It keeps those that it holds, but accepts no more. */
         FULL,
-        /** The pod is no longer a member, but may still hold shards. */
+        /** The pod no longer takes part in sharing the shards, but may still hold some. */
         LEAVES,
-        /** The pod is not a member, and holds no shard. */
+        /** The pod does not take part in sharing the shards, and holds none. */
         GONE
     }
 
@@ -84,8 +86,8 @@ record RosterEntry(
     }
 
     /**
-     * Returns the newest entry of each pod, sorted by pod name. A member that has not refreshed its entry in time is
-     * returned in the state {@link MemberState#LEAVES}.
+     * Returns the newest entry of each pod, sorted by pod name. A pod that was sharing the shards but has not refreshed
+     * its entry in time is returned in the state {@link MemberState#LEAVES}.
      *
      * @param ttlMillisByEntry the text of each entry, with its remaining TTL in milliseconds
      */
@@ -169,17 +171,19 @@ record RosterEntry(
     }
 
     /**
-     * Whether the pod's application may be working on a shard, now or soon. Only then does the entry stay in Redis for
-     * a grace period after the pod's membership has timed out.
+     * Whether the pod's application may be working on a shard, now or soon. Only such a pod's entry gets an extra TTL
+     * in Redis ({@link #gracePeriodMillis}), so that it stays visible to other pods after the pod has stopped
+     * refreshing it.
      */
     boolean mayBeWorkingOnShard() {
         return gracePeriodMillis > 0;
     }
 
     /**
-     * The longest lease, in milliseconds, that the pod can safely hold with this entry: half of the grace period. A pod
-     * that loses contact with Redis still considers itself a member for one lease. Its application may then work for
-     * one more lease, until its last granted validity expires.
+     * The longest shard lease, in milliseconds, for which this entry is certain to outlast the pod's work. It is half
+     * of the entry's extra TTL in Redis ({@link #gracePeriodMillis}), because work can go on for two leases after the
+     * last write. A pod that cannot refresh its entry keeps its shards for one lease, and its application may then work
+     * for one more, until its last granted validity expires.
      */
     long maxSafeLeaseMillis() {
         return gracePeriodMillis / 2;

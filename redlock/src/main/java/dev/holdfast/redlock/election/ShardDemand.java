@@ -125,16 +125,17 @@ final class ShardDemand {
     }
 
     /**
-     * Whether the pod accepts more shards. One late poll is tolerated, because the application may have restarted.
-     * After two in a row, it polls too rarely to use the shards that it would take from other pods.
+     * Whether the pod accepts more shards. It does if the application wants more, the pod is not shutting down, and the
+     * application has not missed the poll timeout twice in a row. One miss is tolerated, because the application may
+     * have restarted. Two mean that it polls too rarely to use the shards that it would take from other pods.
      */
     boolean acceptsShards() {
         return wantsMoreShards && !isShuttingDown && consecutivePollsAfterTimeout < 2;
     }
 
     /**
-     * The reason to report when the pod gives up all its shards. A poll timeout counts as {@link Reason#UNHEALTHY},
-     * because the unresponsive application may still be working.
+     * The {@link Reason} with which the shards' terms end when the pod gives up all its shards. A poll timeout counts
+     * as {@link Reason#UNHEALTHY}, because the unresponsive application may still be working.
      */
     Reason reasonForGivingUpShards() {
         if (isStopped) {

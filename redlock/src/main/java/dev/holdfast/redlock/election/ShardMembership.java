@@ -30,7 +30,7 @@ import org.jspecify.annotations.Nullable;
 final class ShardMembership {
 
     /**
-     * How long the membership must be unchanged before shards are rebalanced. In a rollout, the next old pod usually
+     * How long no pod may have joined or left before shards are rebalanced. In a rollout, the next old pod usually
      * stops within this time, so shards are not moved to a pod that is about to stop.
      */
     private static final Duration REBALANCE_DELAY = Duration.ofSeconds(5);
@@ -40,7 +40,10 @@ final class ShardMembership {
     private static final Duration MAX_POLL_INTERVAL = Duration.ofSeconds(2);
     private static final int POLLS_PER_LEASE = 8;
 
-    /** The number of poll intervals after which a pod that has not refreshed its entry no longer counts as a member. */
+    /**
+     * The number of roster poll intervals after which a pod that has not refreshed its roster entry in Redis is left
+     * out of the shard assignment.
+     */
     private static final int MEMBER_TIMEOUT_IN_POLL_INTERVALS = 3;
 
     private final Environment environment;
@@ -71,8 +74,8 @@ final class ShardMembership {
     private Tick membersChangedAt;
 
     /**
-     * Whether this pod may write its entry as a member, because the last poll showed no pod with a different shard
-     * count.
+     * Whether this pod may add itself to the roster (the list in Redis of the pods that share the shards). It may if
+     * the last read of the roster showed no pod with a different shard count.
      */
     private boolean mayJoinRoster;
 
@@ -88,8 +91,9 @@ final class ShardMembership {
     private long previousProcessLeaseMillis;
 
     /**
-     * The longest lease that this pod may accept, so that its roster entry outlasts the lease. It shrinks as soon as a
-     * shorter-lived entry is sent, but grows only once a quorum has stored a longer-lived one.
+     * The longest shard lease that this pod may accept, derived from the TTL of its roster entry in Redis, which must
+     * outlast the lease. The limit drops as soon as an entry with a shorter TTL is sent, but rises only once a quorum
+     * has stored an entry with a longer TTL.
      */
     private long maxSafeLeaseMillis;
 
@@ -100,8 +104,8 @@ final class ShardMembership {
     private @Nullable Tick membershipRenewedAt;
 
     /**
-     * The send time of this pod's last successful roster write, as a member or while leaving. Until that entry expires,
-     * pods with a different shard count cannot join.
+     * When this pod sent the last successful write of its roster entry, including writes that mark it as leaving. Until
+     * that entry expires, pods with a different shard count cannot join.
      */
     private @Nullable Tick entryWrittenAt;
 
@@ -464,9 +468,9 @@ final class ShardMembership {
     }
 
     /**
-     * Handles a roster write whose quorum includes quarantined Redis nodes, which may have lost data. If this pod is
-     * already a member, the write renews its membership, because no pod with a different shard count can have joined in
-     * the meantime. Otherwise the write does not count, because those nodes may have lost the entry of such a pod.
+     * Handles a roster write whose quorum includes quarantined Redis nodes, which may have lost data. Such a write
+     * cannot add this pod to the roster, because the nodes may have lost the entry of a pod with a different shard
+     * count. It does renew an entry that is still valid, because that entry has kept such pods from joining.
      */
     private synchronized void onEntryStoredByPartlyQuarantinedQuorum(MemberState writtenState, Tick sent) {
         if ((writtenState == MemberState.TAKES || writtenState == MemberState.FULL)

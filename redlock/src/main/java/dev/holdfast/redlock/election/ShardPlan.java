@@ -55,8 +55,8 @@ final class ShardPlan {
     private static final int NO_MEMBER = -1;
 
     /**
-     * The order in which equally loaded pods get shards. The youngest goes first, because in a rollout it is a new pod,
-     * which will keep what it gets.
+     * The order in which equally loaded pods get shards. The pod that joined last goes first, because a rollout is not
+     * about to replace it, so its shards need not move again.
      */
     private static final Comparator<Member> YOUNGEST_FIRST =
             Comparator.comparingLong(Member::joinedAtMicros).reversed().thenComparing(Member::pod);

@@ -34,8 +34,9 @@ final class ShardPlanExecutor {
     private final String[] successorPodByShard;
 
     /**
-     * For each shard, when the plan last made this pod its owner, or its standby while the shard was not about to move.
-     * The pod keeps contending for the shard for a while after that time.
+     * For each shard, the last time at which the plan named this pod as the shard's owner or standby; null if it never
+     * did. The pod keeps contending for the shard for a while after that time. Being the standby counts only while the
+     * plan leaves the shard with its current owner.
      */
     private final @Nullable Tick[] lastPlannedAsOwnerOrStandbyAt;
 
@@ -155,8 +156,9 @@ final class ShardPlanExecutor {
     }
 
     /**
-     * Returns the rebalanced owners. All pods must compute the same plan, so the round-robin offset is used only if
-     * every member has one. Older versions have none.
+     * Returns the planned owner of each shard after rebalancing. All pods must compute the same plan, so
+     * {@link ShardPlan#rebalanceRoundRobin} is used only if every pod's roster entry has a round-robin offset. A pod
+     * that runs an older version, or has only this lock, publishes no offset.
      */
     private static List<String> rebalancedOwners(ShardPlan plan, List<RosterEntry> members) {
         int offset =

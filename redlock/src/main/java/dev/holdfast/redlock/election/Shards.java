@@ -75,7 +75,7 @@ public final class Shards implements AutoCloseable {
         WANTS_NO_MORE,
         /** The application's last poll arrived after the {@link #pollTimeout}. */
         POLLS_TOO_SELDOM,
-        /** There are at least as many other members as shards. */
+        /** There are more pods than shards: at least as many other pods take part as the lock has shards. */
         MORE_PODS_THAN_SHARDS
     }
 
@@ -183,16 +183,18 @@ public final class Shards implements AutoCloseable {
     }
 
     /**
-     * Whether the roster showed another member that accepts more shards and is not {@linkplain #reportFailing failing}.
+     * Whether another process that shares the shards accepts more of them and is not {@linkplain #reportFailing
+     * failing}, according to the last read of the roster (the list of those processes in Redis).
      *
-     * @param minAge how long ago the member must have joined, comparing its wall clock with that of this process
+     * @param minAge how long ago that process must have joined the roster, comparing its wall clock with this one's
      */
     public boolean hasHealthyMember(Duration minAge) {
         return membership.hasHealthyMember(minAge);
     }
 
     /**
-     * Reports to the other members whether this process's work is failing. It does not affect the assignment of shards.
+     * Reports to the other processes that share the shards whether this process's work is failing. It does not affect
+     * the assignment of shards.
      */
     public void reportFailing(boolean isFailing) {
         membership.reportFailing(isFailing);
@@ -210,9 +212,9 @@ public final class Shards implements AutoCloseable {
     }
 
     /**
-     * Sets whether a suspension is only the preparation for a {@link #resize}. If so, its hand-overs wait for running
-     * workers, which those of a normal suspension do not. The wait is needed because the lock resumes as soon as all
-     * shards are released.
+     * Sets whether a {@linkplain #suspend suspension} only prepares a change of the shard count ({@link #resize}). A
+     * normal suspension releases each shard without waiting for its worker to stop. A suspension for a resize does
+     * wait, because work under the new count starts as soon as all shards are released.
      */
     public void expectResize(boolean isExpected) {
         membership.setSuspensionForResize(isExpected);

@@ -86,8 +86,9 @@ final class Term {
     }
 
     /**
-     * Records a request to end the term, and returns whether it is the first. The term keeps the first reason, the last
-     * named successor and the longest backoff.
+     * Records a request to end the term, and returns whether it is the first. Repeated requests are merged: the term
+     * keeps the first request's {@link Reason}, the most recently named successor, and the longest backoff before the
+     * next campaign.
      */
     synchronized boolean requestEnd(Reason reason, String namedSuccessor, Duration backoff, Tick now) {
         boolean isFirst = requestedEndReason == null;
@@ -202,9 +203,9 @@ final class Term {
     /**
      * The state of a term that is saved with its lease, and its text format.
      *
-     * <p>Older versions can still read the format. They take the newer fields after the successor for part of its name,
-     * so they only lose the successor. Version 0.0.5 takes {@code workerReservedAt} for part of
-     * {@code handOverStartedAt}, and then treats that time as unknown.
+     * <p>New fields are appended to the text, so that older versions can still resume the term. An older parser reads
+     * unknown fields as part of the last field that it knows, and so loses only that field's value. The oldest versions
+     * lose {@code successor}, and version 0.0.5 loses {@code handOverStartedAt}.
      *
      * @param workerId the id of the assigned worker; empty if there is none or it is unknown
      * @param shardCount the lock's shard count; 0 if the lock has no shards or the count is unknown
