@@ -29,7 +29,7 @@ final class ExternalNodeProbe implements AutoCloseable {
      */
     private static final long CALL_TIMEOUT_NANOS = Duration.ofSeconds(3).toNanos();
 
-    // The script's replies to a membership change.
+    // The Lua script's replies to a request that changes which servers belong to the node set.
     private static final Long REPLY_MEMBERSHIP_CHANGED = 1L;
     private static final Long REPLY_SERVER_STILL_IN_USE = 2L;
 
@@ -112,9 +112,9 @@ final class ExternalNodeProbe implements AutoCloseable {
     }
 
     /**
-     * Reconnects, and returns whether the new connection reaches the same server process. This detects a round-robin
-     * load balancer. Behind one, two processes that connect alternately would each always reach the same server, but
-     * not the same one as the other process.
+     * Reconnects, and returns whether the new connection reaches the same server process. Two connections in quick
+     * succession detect a round-robin load balancer in front of several servers. Occasional connections can miss it: if
+     * two clients take turns, each client always reaches the same server, but the two reach different servers.
      */
     private boolean reachesTheSameServerAgain() {
         String run = handshake.runId();
@@ -138,9 +138,9 @@ final class ExternalNodeProbe implements AutoCloseable {
     }
 
     /**
-     * Revokes the right to vote of the server that this node's address led to earlier, once no process uses that
-     * server. Otherwise it would vote again at once if the address moved back to it. A majority of such old servers
-     * could then grant locks as a second, independent node set.
+     * After this Redis node's address has moved to a new server, revokes the old server's right to vote, once no
+     * process uses the old server. Otherwise the old server would vote again at once if the address moved back to it. A
+     * majority of such old servers could then grant locks as a second, independent node set.
      */
     private void revokeVoteOfPreviousServer() {
         PreviousServer previous = previousServer;

@@ -152,8 +152,8 @@ final class Failures {
         return switch (root) {
             case UnfitServerException unfit -> unfit.failure;
             case NodeResolver.NoResponseException _ -> NO_DNS_RESPONSE;
-            // Use a fixed text. The resolver's message varies from call to call, but a node's reason must change only
-            // when its status does.
+            // Use a fixed text. The resolver's message varies from call to call, but the message in a Redis node's
+            // status must stay the same while the failure does.
             case UnknownHostException _ -> new Failure("DNS has no address for its name", FailureCause.NO_SUCH_NAME);
             case JedisDataException _ -> fromErrorReply(text);
             case SocketTimeoutException _ -> new Failure(text, FailureCause.TIMEOUT);

@@ -154,8 +154,8 @@ public final class Functions {
     /**
      * How a call deals with the memory limit of a Redis node. {@code NORMAL} stays below {@code maxmemory}.
      * {@code RESERVE} may exceed it by a tenth. {@code FULL} works on a full node, but only reads or updates existing
-     * entries. After each out-of-memory error, the call is retried in the next mode. Do not rename the last two,
-     * because they are part of the Redis function names.
+     * entries. After each out-of-memory error, the call is retried in the next mode. Do not rename {@code RESERVE} or
+     * {@code FULL}, because they are part of the Redis function names.
      */
     enum MemoryMode {
         NORMAL,

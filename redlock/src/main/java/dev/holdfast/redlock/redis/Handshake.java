@@ -35,7 +35,7 @@ final class Handshake {
         return NodeConnection.open(set.nodes().get(nodeIndex), set.security(), resolver);
     }
 
-    /** The reason for which the Redis node may not vote. It is meaningful only while the node has no vote. */
+    /** A message for users that says why the Redis node may not vote on locks. Ignore it while the node may vote. */
     String noVoteReason() {
         return noVoteReason;
     }
@@ -185,9 +185,9 @@ final class Handshake {
         private static final int FIELD_COUNT = 6;
 
         /**
-         * Returns a substitute for the marker of a quarantined node, which has none. Requests then carry the random id
-         * (nonce) of the node's data loss instead. The node deletes that id when its quarantine ends, so later requests
-         * with it are refused.
+         * Returns a placeholder admission marker for requests to a quarantined Redis node, which has no real marker.
+         * The placeholder's text is the nonce, a random id that the node stores for the duration of one quarantine. The
+         * node deletes the nonce when the quarantine ends, and then refuses requests that carry the placeholder.
          */
         static AdmissionMarker forQuarantine(String nonce) {
             return new AdmissionMarker(nonce, "", "", "", Scripts.formatToken(0), 0);

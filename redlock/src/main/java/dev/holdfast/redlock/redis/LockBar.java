@@ -35,8 +35,8 @@ import java.util.stream.IntStream;
  *   <li>When the record has been displaced for its whole lease, the node discards it, as in a failover.
  * </ol>
  *
- * <p>A slot is paused when a quorum of voting nodes has reached step 1 or 4, because each lease needs one of those
- * nodes.
+ * <p>A slot is paused when a quorum of voting nodes has the marker and no holder's record (step 1 or 4). Any two
+ * quorums overlap, so no lease can then be valid.
  *
  * @hidden
  */
@@ -215,8 +215,8 @@ public final class LockBar {
     }
 
     private Survey summarizeOutcomes(NodeSet set, List<Outcome<NodeObservation>> outcomes) {
-        // An external server may vote only if the other nodes list it as a member of the set. Checking that opens many
-        // connections, so skip the check once the lock has been confirmed as paused.
+        // An external (user-run) Redis server may vote only if the other Redis nodes list it as part of the node set.
+        // Checking that opens many connections, so skip the check once the lock has been confirmed as paused.
         List<NodeStatus> external = set.external()
                         && !wasFullyPausedAtLastCheck
                         && observationsByNode.stream().filter(Map::isEmpty).count() >= NodeCalls.quorum(set)

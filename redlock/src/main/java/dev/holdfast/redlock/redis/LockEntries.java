@@ -97,8 +97,8 @@ public final class LockEntries {
             if (set.external() || slots.keySet().equals(Set.of(set.uid()))) {
                 throw e;
             }
-            // Retry with truncated reads. The user of one node set can write values that are too large for a reply, and
-            // that must not hide the locks of the other sets on this Redis node.
+            // Retry with truncated reads. Several node sets share this Redis node, and a client of one set can store a
+            // value that exceeds the maximum reply size. Such a value must not hide the locks of the other sets.
             connection.abort();
             return NodeCalls.callNode(set, resolver, node, (_, another) -> read(set, node, another, slots, true));
         }
@@ -216,9 +216,14 @@ public final class LockEntries {
     }
 
     /**
-     * Whether one Redis node's entry shows that the lease with this holder name and token has ended there. An entry
-     * that nobody holds needs at least that token, and must not name a lease that a pause marker has replaced. A held
-     * entry needs a strictly greater token and a different holder.
+     * Whether one Redis node's entry shows that the lease with this holder name and token has ended there. That depends
+     * on the state of the entry:
+     *
+     * <ul>
+     *   <li>Nobody holds the lock: the stored token must be at least {@code token}.
+     *   <li>Somebody holds it: the stored token must be greater than {@code token}, and the holder must be different.
+     *   <li>A pause marker has replaced a lease that may still be valid: the entry proves nothing.
+     * </ul>
      */
     private static boolean provesLeaseEnded(Matcher entry, String name, long token) {
         String holder = entry.group("holder");

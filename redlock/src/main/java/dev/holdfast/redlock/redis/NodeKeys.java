@@ -90,8 +90,9 @@ final class NodeKeys {
     }
 
     /**
-     * The key of a version number of the operator's state, which only increases. The operator uses it to detect that
-     * the API server was restored from a backup. See {@link SharedNodes#raiseVersion}.
+     * The key of a counter that only increases. The operator stores there the highest write count that it has seen of
+     * the namespaces' lease bounds, which it keeps in a Secret. A lower count in the Secret reveals that etcd was
+     * restored from a backup. See {@link SharedNodes#raiseVersion}.
      */
     String operatorStateVersionKey() {
         return prefix + "version";

@@ -197,8 +197,9 @@ public final class NodeResolver {
 
     /**
      * Whether a failed lookup means that DNS did not respond. Java exposes EAI_AGAIN only as the message text of glibc
-     * or musl. Any other message counts as "no such name", which is the safe choice. A failure from Java's negative
-     * cache repeats the last result.
+     * or musl. Any other message counts as "no such name", so that in doubt no remembered IP address is used. A failure
+     * from Java's negative DNS cache does not state its cause, so it is classified like the previous failure for the
+     * name.
      */
     private synchronized boolean hadNoResponse(String name, String query, String message) {
         LookupFailure last = lastFailureByHost.get(name);

@@ -42,8 +42,8 @@ public record NodeUser(String name, Rights rights, String uid, List<String> pass
     }
 
     /**
-     * The ACL rules for the plain commands that a lock user needs. Functions and scripts run with the caller's
-     * permissions, so this includes the commands that they call.
+     * The ACL rules that allow the ordinary Redis commands that a lock client needs. Functions and scripts run with the
+     * caller's permissions, so this includes the commands that they call.
      */
     private static final String COMMAND_ACL_RULES = " +info +client|setname +get +mget +set +del +pexpire +time"
             + " +publish +subscribe +unsubscribe +zadd +zrem +zrange +zremrangebyscore";

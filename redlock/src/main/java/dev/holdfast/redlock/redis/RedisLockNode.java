@@ -46,9 +46,9 @@ final class RedisLockNode implements LockNode {
     private static final int MAX_CALLS_IN_FLIGHT_BEFORE_BATCHING = 2;
 
     /**
-     * The maximum number of requests in one call. It also limits the calls in flight when subscription commands and
-     * retries are sent. This many requests, of up to 1.2 KB each, fit into the connection's send buffer, so a write
-     * does not block.
+     * The maximum number of requests that are batched into one Redis command. Subscription commands and retries, which
+     * are not batched, use it as their limit of commands in flight. This many requests, of up to 1.2 KB each, fit into
+     * the connection's send buffer, so a write does not block.
      */
     private static final int MAX_BATCH_SIZE = 64;
 
@@ -524,8 +524,8 @@ final class RedisLockNode implements LockNode {
                 && call.hasLockRequests()
                 && call.admissionMarker != null
                 && answer instanceof List<?> membersAndAnswers) {
-            // Identify the server by the admission marker that the call carried. That is safe, because a server
-            // executes lock requests only if it stores the same marker.
+            // Identify the replying server by the admission marker that the call carried. It cannot be another server's
+            // marker, because a server executes lock requests only if it stores the same marker.
             Members members = Replies.parseMembers(
                     Replies.stringAt(membersAndAnswers, 0), set.nodes().size());
             voter = Optional.of(new Voter(nodeIndex, call.admissionMarker.generation(), members));
@@ -543,9 +543,9 @@ final class RedisLockNode implements LockNode {
                 requests, answers, isInQuarantine ? Reply.NoVote::new : this::updateAdmissionMarker);
         for (int i = 0; i < replies.size(); i++) {
             Reply reply = replies.get(i);
-            // Start sending renewals to a quarantined node only if it is empty, with no admission marker at all. A node
-            // with an old marker may have been restored from an older disk state. A renewal would raise its greatest
-            // fencing token, and so hide that.
+            // Start sending renewals to a quarantined Redis node only if it is empty, with no admission marker at all.
+            // A node with an old marker may have been restored from an older copy of its disk. Its greatest stored
+            // fencing token is the evidence of such a rollback, and a renewal would raise that token.
             if (reply instanceof Reply.Forgotten loss && loss.generation().isEmpty() && !set.external()) {
                 admissionMarker = AdmissionMarker.forQuarantine(loss.nonce());
             }
@@ -610,7 +610,8 @@ final class RedisLockNode implements LockNode {
         }
         boolean mayDefer = timeouts.mayDeferTimeoutsForUnreadReply(now);
         boolean hasUnhandled = mayDefer && connection != null && hasUnhandledResponse(connection);
-        // A response is invisible for a moment while a blocking read returns it, so the previous check counts too.
+        // Also defer timeouts if the previous check found an unhandled response. This check can miss a response that
+        // the reader thread has just taken from the socket, but has not yet flagged as being processed.
         boolean defers = hasUnhandled || (mayDefer && hadUnhandledResponseAtLastCheck);
         hadUnhandledResponseAtLastCheck = hasUnhandled;
         if (!defers) {

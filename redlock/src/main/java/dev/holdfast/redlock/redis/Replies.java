@@ -83,8 +83,9 @@ final class Replies {
     }
 
     /**
-     * Interprets the script's short success reply, an integer. For an acquisition, it means that the node has granted
-     * the proposed token, and that the last holder released the lock gracefully.
+     * Returns the result of a request for which the Lua script has returned a plain integer, its compact form of
+     * reporting success. For an acquisition, it means that the node has granted the proposed token, and that the last
+     * holder released the lock gracefully.
      */
     static Reply decodeIntegerSuccessReply(Request request) {
         return switch (request) {
@@ -138,7 +139,10 @@ final class Replies {
         return new Reply.Listed(entries);
     }
 
-    /** The kinds of replies that the scripts can give to this request, apart from the short success reply. */
+    /**
+     * The status words, such as {@code GRANTED}, with which a Lua script's reply to this request may begin. A plain
+     * success is an integer instead, and has no such word.
+     */
     private static List<String> allowedReplyKinds(Request request) {
         return switch (request) {
             case Request.Acquire _ -> List.of("GRANTED", "HELD", "STALE", "REFUSED");

@@ -38,19 +38,25 @@ final class Scripts {
     // The codes of the request kinds. The constants have the same names in lock.lua.
     private static final String ACQUIRE = "A";
 
-    /** Acquires a lock as a queued waiter, or with evidence that the holder's lease has expired. */
+    /**
+     * The request code in {@code lock.lua} for an acquisition with extra arguments: the caller's id in the wait queue,
+     * and its evidence that the holder's lease has expired. It is used if the caller has either.
+     */
     private static final String ACQUIRE_AFTER_WAIT = "B";
 
     private static final String RENEW = "R";
     private static final String COMMIT = "C";
 
-    /** Releases a lock gracefully, without naming a successor. */
+    /** The request code in {@code lock.lua} for a graceful release that names no successor. */
     private static final String RELEASE_IN_ORDER = "X";
 
     private static final String RELEASE = "Y";
     private static final String RELEASE_TO_SUCCESSOR = "Z";
 
-    /** Releases a lock, and refuses it to all clients for a while. This implements {@code keepFor}. */
+    /**
+     * The request code in {@code lock.lua} for a release with {@code keepFor}, after which no client can acquire the
+     * lock for a while.
+     */
     private static final String RELEASE_AND_REFUSE = "K";
 
     private static final String READ = "O";
@@ -157,7 +163,7 @@ final class Scripts {
                 .add("look");
     }
 
-    /** Encodes a membership change on an external node. */
+    /** Encodes a request to an external (user-run) Redis node to change which servers belong to the node set. */
     CommandArguments encodeMembershipChange(Change change, boolean sendSource) {
         return switch (change) {
             case Change.Enter(var place, var expected, var member) ->

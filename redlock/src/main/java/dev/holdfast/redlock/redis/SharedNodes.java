@@ -41,7 +41,8 @@ public final class SharedNodes {
 
     /**
      * The end offset for reading an admission marker with GETRANGE. No real marker is longer. The read is limited
-     * because a set's own user can write a value that exceeds the maximum reply size.
+     * because a node set's clients may write to all of that set's keys, and could store a value that exceeds the
+     * maximum reply size.
      */
     private static final String MAX_OFFSET_TO_READ_OF_ADMISSION_MARKER = "1023";
 
@@ -193,9 +194,10 @@ public final class SharedNodes {
     }
 
     /**
-     * Replaces the ACL users of one node, and returns how many were removed. It sets every user, even an unchanged one,
-     * instead of comparing first. For 3,000 users, either way keeps Redis 7.0 busy for up to a second. But other
-     * clients are served between the many short commands, and not during a single listing of all users.
+     * Replaces the ACL users of one node, and returns how many were removed. It sends {@code ACL SETUSER} for every
+     * user, even an unchanged one, instead of first listing the users' rules to compare them. With 3,000 users, both
+     * approaches take Redis 7.0 up to a second. But one long listing blocks all other clients, whereas they are served
+     * between many short commands.
      */
     private static int configure(Collection<NodeUser> wanted, int node, NodeConnection connection) {
         Set<String> losing = findUsersLosingPassword(wanted, connection);
@@ -276,7 +278,8 @@ public final class SharedNodes {
 
     /**
      * Whether a stored admission marker allows this server process to vote under this node id. A malformed marker
-     * counts as false, because a set's own user can write any text there, and that must not affect other sets.
+     * counts as false, because a node set's clients can write any text into its marker key, and that must not affect
+     * the other sets on the same Redis node.
      */
     private static boolean isValidAdmissionMarker(String marker, String id, String runId) {
         try {
@@ -303,8 +306,9 @@ public final class SharedNodes {
     }
 
     /**
-     * Raises a version number on each Redis node to at least the given value, and returns the stored number, which
-     * never decreases. The operator uses it to detect that the API server was restored from a backup.
+     * Raises a counter on each Redis node to at least {@code version}, and returns the stored value, which never
+     * decreases. The operator stores here the highest write count that it has seen of the namespaces' lease bounds,
+     * which it keeps in a Secret. A lower count in the Secret reveals that etcd was restored from a backup.
      */
     public List<Outcome<Long>> raiseVersion(long version) {
         String key = nodes.keys().operatorStateVersionKey();
@@ -324,8 +328,8 @@ public final class SharedNodes {
     }
 
     /**
-     * Deletes all keys of a node set. Before the call, remove the set's user, and wait until all its leases have
-     * expired.
+     * Deletes all keys of a node set. Before the call, remove the set's Redis ACL user, and wait until all the set's
+     * leases have expired.
      *
      * @return for each node, the number of keys that were deleted
      */

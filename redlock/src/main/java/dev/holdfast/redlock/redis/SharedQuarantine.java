@@ -82,10 +82,11 @@ public final class SharedQuarantine implements AutoCloseable {
     }
 
     /**
-     * Like {@link #SharedQuarantine(NodeSet, Optional)}, and also reports {@link NodeStatus#recoveredByClock}.
+     * Like {@link #SharedQuarantine(NodeSet, Optional)}, and also reports the quarantines that have ended with fencing
+     * tokens taken from the wall clock ({@link NodeStatus#recoveredByClock}).
      *
-     * @param onClockRecoveries receives the number of new recoveries on all sets, during {@link #watch} and
-     *     {@link #close}
+     * @param onClockRecoveries receives how many more such quarantines have ended on all node sets. It is called during
+     *     {@link #watch} and {@link #close}
      * @hidden
      */
     public SharedQuarantine(NodeSet nodes, Optional<NodeResolver> resolver, IntConsumer onClockRecoveries) {
@@ -262,8 +263,8 @@ public final class SharedQuarantine implements AutoCloseable {
                         ? Replies.parse(request, list)
                         : Replies.decodeIntegerSuccessReply(request);
             } catch (RuntimeException e) {
-                // Keep the connection. A set's users can write anything into its keys, so a malformed reply is not the
-                // node's fault, and other sets must keep working.
+                // Keep the connection. A node set's clients can write anything into that set's keys, so a malformed
+                // reply is not the Redis node's fault, and the other sets on this connection must keep working.
                 return new Reply.Unreachable(Failures.describe(e));
             }
         }
