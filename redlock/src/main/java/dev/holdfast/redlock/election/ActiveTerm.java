@@ -52,7 +52,10 @@ public interface ActiveTerm {
      * extended in these cases:
      *
      * <ul>
-     *   <li>The election is suspended or stopping, or an {@link Election.Condition} such as health is not met.
+     *   <li>The granted validity has already expired.
+     *   <li>The hand-over's {@link ElectionEvent.Reason} is none of {@code RESIGNED}, {@code HANDED_OVER} and
+     *       {@code FEWER_HOLDERS}, or the application has been unhealthy during the hand-over.
+     *   <li>The election is suspended or stopping, or an {@link Election.Condition} is not met.
      *   <li>The application runs under a supervisor ({@link Election#supervise}).
      *   <li>{@link #stopProlonging} has been called.
      *   <li>For a shard: the pod has not renewed its roster entry in Redis for a whole lease.
