@@ -75,7 +75,7 @@ final class OperatorApp implements AutoCloseable {
                         config.injectionSettings(),
                         new ApiServerLookup(
                                 client,
-                                this::hasPodsOnClusterRedis,
+                                this::hasPodsOnClusterNodeSet,
                                 installationRecord::wasUpgradedFromOldVersion,
                                 this::isOpenShift),
                         metrics::countWebhookAdmission));
@@ -88,9 +88,9 @@ final class OperatorApp implements AutoCloseable {
         this.healthServer = LimitedHttpServer.forProbes(vertx, this::serveProbesAndMetrics);
     }
 
-    private boolean hasPodsOnClusterRedis(String namespace, String lock) {
+    private boolean hasPodsOnClusterNodeSet(String namespace, String lock) {
         ReconcileLoops loops = currentReconcileLoops;
-        return loops != null && loops.hasPodsOnClusterRedis(namespace, lock);
+        return loops != null && loops.hasPodsOnClusterNodeSet(namespace, lock);
     }
 
     /**

@@ -287,7 +287,7 @@ final class ReconcileLoops implements AutoCloseable {
      * Whether the lock has live pods, and all of them use the cluster's Redis for it. Reads the pod
      * cache, so it works on a standby too.
      */
-    boolean hasPodsOnClusterRedis(String namespace, String lock) {
+    boolean hasPodsOnClusterNodeSet(String namespace, String lock) {
         return lockReconciler.hasPodsAndAllUseClusterNodeSet(namespace, lock);
     }
 
