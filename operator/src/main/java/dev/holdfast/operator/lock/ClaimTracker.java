@@ -77,7 +77,7 @@ final class ClaimTracker {
      * When a read last showed that a pod renewed its unreported lease, by pod name. Only a renewal proves that the pod
      * is alive, because Redis also names a holder that has crashed.
      */
-    private final Map<String, Long> lastRenewalSeenNanosByPod = new HashMap<>();
+    private final Map<String, Long> lastUnreportedRenewalNanosByPod = new HashMap<>();
 
     private record ReportedClaim(String pod, int slot, long token) {
         static ReportedClaim of(HeldLease heldLease) {
@@ -122,7 +122,7 @@ final class ClaimTracker {
     ClaimTracker(NodeSetInUse nodeSet, Set<String> unreportedHolders, Set<String> routedHolders, long now) {
         this.nodeSet = nodeSet;
         this.unreportedHolders.addAll(unreportedHolders);
-        routedHolders.forEach(pod -> lastRenewalSeenNanosByPod.put(pod, now));
+        routedHolders.forEach(pod -> lastUnreportedRenewalNanosByPod.put(pod, now));
     }
 
     /**
@@ -149,7 +149,7 @@ final class ClaimTracker {
         recheckAtNanosBySuspectedStaleClaim.keySet().retainAll(claims);
         confirmedStaleClaims.retainAll(claims);
         for (Set<String> names : List.of(
-                suspectedUnreportedLeasesByPod.keySet(), unreportedHolders, lastRenewalSeenNanosByPod.keySet())) {
+                suspectedUnreportedLeasesByPod.keySet(), unreportedHolders, lastUnreportedRenewalNanosByPod.keySet())) {
             names.removeIf(pod -> !reportsByPod.containsKey(pod)
                     || (before.containsKey(pod) && !before.get(pod).equals(reportsByPod.get(pod))));
         }
@@ -164,7 +164,7 @@ final class ClaimTracker {
 
     private Set<String> renewingUnreportedHolders() {
         return unreportedHolders.stream()
-                .filter(lastRenewalSeenNanosByPod::containsKey)
+                .filter(lastUnreportedRenewalNanosByPod::containsKey)
                 .collect(toUnmodifiableSet());
     }
 
@@ -174,7 +174,7 @@ final class ClaimTracker {
      * in which case the lock must be reconciled again.
      */
     synchronized boolean expireUnreportedLeasesWithoutRecentRenewal(long now) {
-        return lastRenewalSeenNanosByPod
+        return lastUnreportedRenewalNanosByPod
                 .values()
                 .removeIf(at ->
                         now - at >= maxNanos(MIN_TIME_TO_KEEP_TRAFFIC_AFTER_RENEWAL, latestReports.leaseDuration));
@@ -249,7 +249,7 @@ final class ClaimTracker {
         Map<String, Long> unreported = findUnreportedLeases(reportsBeforeRead, slotsOnRedis);
         Set<String> renewed = renewingUnreportedHolders();
         suspectedUnreportedLeasesByPod.keySet().retainAll(unreported.keySet());
-        lastRenewalSeenNanosByPod.keySet().retainAll(unreported.keySet());
+        lastUnreportedRenewalNanosByPod.keySet().retainAll(unreported.keySet());
         hasChanged |= unreportedHolders.retainAll(unreported.keySet());
         // Wait at least half a lease duration. A live holder renews three times per lease duration, so the confirming
         // read will see a renewal.
@@ -259,9 +259,9 @@ final class ClaimTracker {
                     suspectedUnreportedLeasesByPod.getOrDefault(pod.getKey(), new UnreportedLease(due, pod.getValue()));
             suspectedUnreportedLeasesByPod.put(pod.getKey(), new UnreportedLease(last.recheckAtNanos, pod.getValue()));
             if (last.sequenceNumberSum != pod.getValue()) {
-                lastRenewalSeenNanosByPod.put(pod.getKey(), now);
+                lastUnreportedRenewalNanosByPod.put(pod.getKey(), now);
             }
-            if (last.recheckAtNanos <= began && lastRenewalSeenNanosByPod.containsKey(pod.getKey())) {
+            if (last.recheckAtNanos <= began && lastUnreportedRenewalNanosByPod.containsKey(pod.getKey())) {
                 hasChanged |= unreportedHolders.add(pod.getKey());
             }
         }
