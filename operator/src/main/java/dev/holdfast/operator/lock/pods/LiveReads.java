@@ -23,7 +23,7 @@ public class LiveReads {
     /** The maximum number of pods that are read for one lock. It exceeds the number of holders that a lock can have. */
     private static final int MAX_POD_READS = 64;
 
-    private static final int MAX_KUBERNETES_NODE_READS = 16;
+    private static final int MAX_KUBERNETES_NODE_READS_PER_CALL = 16;
 
     private final KubernetesClient client;
 
@@ -86,7 +86,7 @@ public class LiveReads {
         return pods.stream()
                 .flatMap(pod -> Stream.ofNullable(pod.getSpec().getNodeName()))
                 .distinct()
-                .limit(MAX_KUBERNETES_NODE_READS)
+                .limit(MAX_KUBERNETES_NODE_READS_PER_CALL)
                 .filter(name -> readKubernetesNode(name).map(Node::getStatus).stream()
                         .flatMap(status -> status.getConditions().stream())
                         .anyMatch(it -> "Ready".equals(it.getType()) && "Unknown".equals(it.getStatus())))
