@@ -106,11 +106,11 @@ final class ClaimRegistry {
     }
 
     /** Creates the id of a waiter whose application is known to be requesting the lock. */
-    String newIdForWaiterWhoseAppWantsLock(long queuePosition) {
+    String newWaiterIdWithAppRequestMarker(long queuePosition) {
         return zeroPad(queuePosition) + '.' + newId() + APP_WANTS_LOCK_MARKER + holderName;
     }
 
-    /** Extracts the holder name from an id made by {@link #newIdForWaiterWhoseAppWantsLock}; empty for any other id. */
+    /** Extracts the holder name from an id made by {@link #newWaiterIdWithAppRequestMarker}; empty for any other id. */
     static Optional<String> parseWaiterNameIfAppWantsLock(String waiterId) {
         int mark = waiterId.indexOf(APP_WANTS_LOCK_MARKER);
         return mark < 0 ? Optional.empty() : Optional.of(waiterId.substring(mark + APP_WANTS_LOCK_MARKER.length()));

@@ -34,7 +34,7 @@ public record Members(List<Member> places) {
     }
 
     /** Returns the membership of a server that has not recorded any member yet. */
-    static Members withNoRecordedMembers(int nodeCount) {
+    static Members noServersRecorded(int nodeCount) {
         return new Members(Collections.nCopies(nodeCount, Member.UNRECORDED));
     }
 

@@ -200,7 +200,7 @@ public final class Sights {
     Members latestMembers() {
         return resultsWithResponse()
                 .map(Sight::members)
-                .reduce(Members.withNoRecordedMembers(probeResults.size()), Members::merge);
+                .reduce(Members.noServersRecorded(probeResults.size()), Members::merge);
     }
 
     /**
@@ -221,7 +221,7 @@ public final class Sights {
         return acceptedVotersByNode.stream()
                 .flatMap(Optional::stream)
                 .map(Voter::members)
-                .reduce(Members.withNoRecordedMembers(probeResults.size()), Members::merge);
+                .reduce(Members.noServersRecorded(probeResults.size()), Members::merge);
     }
 
     /**

@@ -199,7 +199,7 @@ final class SlotContender {
                 long queuePosition = standing.queuePosition(queueArrivalWallMicros, preference);
                 queuedWaiter.changePosition(
                         isRequestingLock
-                                ? claimRegistry.newIdForWaiterWhoseAppWantsLock(queuePosition)
+                                ? claimRegistry.newWaiterIdWithAppRequestMarker(queuePosition)
                                 : claimRegistry.newWaiterId(queuePosition),
                         standing,
                         preference);

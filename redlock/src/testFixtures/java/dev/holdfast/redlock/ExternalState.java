@@ -94,7 +94,7 @@ final class ExternalState {
 
     /** What the server shows with a vote; empty if it has none. */
     Optional<Voter> voter(int nodeIndex, int nodeCount) {
-        Members shown = members.places().isEmpty() ? Members.withNoRecordedMembers(nodeCount) : members;
+        Members shown = members.places().isEmpty() ? Members.noServersRecorded(nodeCount) : members;
         return node.isAdmitted() ? Optional.of(new Voter(nodeIndex, node.generation(), shown)) : Optional.empty();
     }
 
@@ -111,7 +111,7 @@ final class ExternalState {
         }
         Reply status = node.apply(new Request.Status(replicationId() + look.nonce()), now);
         if (members.places().isEmpty()) {
-            members = Members.withNoRecordedMembers(look.reached().size());
+            members = Members.noServersRecorded(look.reached().size());
         }
         Set<Integer> inUse = new HashSet<>();
         for (int nodeIndex = 0; nodeIndex < members.places().size(); nodeIndex++) {
