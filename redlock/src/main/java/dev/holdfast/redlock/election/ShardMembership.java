@@ -95,7 +95,7 @@ final class ShardMembership {
      * outlast the lease. The limit drops as soon as an entry with a shorter TTL is sent, but rises only once a quorum
      * has stored an entry with a longer TTL.
      */
-    private long maxSafeLeaseMillis;
+    private long maxLeaseCoveredByRosterEntryMillis;
 
     /**
      * The send time of the last write that renewed this pod's membership on a quorum of Redis nodes; null if the pod
@@ -318,7 +318,7 @@ final class ShardMembership {
         Tick now = environment.now();
         requestEarlyPoll();
         boolean mayBegin = isMembershipValid(now)
-                && acquired.leaseDuration().toMillis() <= maxSafeLeaseMillis
+                && acquired.leaseDuration().toMillis() <= maxLeaseCoveredByRosterEntryMillis
                 && isParticipating(now)
                 && shardDemand.acceptsShards();
         if (mayBegin && planExecutor != null) {
@@ -341,7 +341,7 @@ final class ShardMembership {
 
     private boolean isMembershipValid(Tick now) {
         return membershipRenewedAt != null
-                && now.mostSince(membershipRenewedAt) < MILLISECONDS.toNanos(maxSafeLeaseMillis);
+                && now.mostSince(membershipRenewedAt) < MILLISECONDS.toNanos(maxLeaseCoveredByRosterEntryMillis);
     }
 
     private boolean isParticipating(Tick now) {
@@ -447,7 +447,7 @@ final class ShardMembership {
         }
         updateOwnEntry(executor);
         mayHaveEntryInRedis |= ownEntry.isMember();
-        maxSafeLeaseMillis = Math.min(maxSafeLeaseMillis, ownEntry.maxSafeLeaseMillis());
+        maxLeaseCoveredByRosterEntryMillis = Math.min(maxLeaseCoveredByRosterEntryMillis, ownEntry.maxSafeLeaseMillis());
         isPollInFlight = true;
         lastRosterPollAt = now;
         String text = mayHaveEntryInRedis ? ownEntry.toText() : "";
@@ -550,7 +550,7 @@ final class ShardMembership {
             }
             participation = new Participation.Enlisted();
             membershipRenewedAt = sent;
-            maxSafeLeaseMillis = ownEntry.maxSafeLeaseMillis();
+            maxLeaseCoveredByRosterEntryMillis = ownEntry.maxSafeLeaseMillis();
             applyPlan(executor, now);
         } else {
             mayJoinRoster = true;
