@@ -65,7 +65,7 @@ final class PodPriorityWatch implements PodWatch {
 
     private @Nullable Tick timeOfFirstAppRequestSinceStartOrFailure;
     private int heldLockCount;
-    private int checkCountSinceLockAcquired;
+    private int appCheckCountSinceLockAcquired;
     private int checkCountSinceLastAppRequest = CHECKS_WITHOUT_APP_REQUEST_BEFORE_READING_POD;
     private Duration podReadDelay = INITIAL_POD_READ_DELAY;
     private Environment.Timer podReadTimer = () -> {};
@@ -117,7 +117,7 @@ final class PodPriorityWatch implements PodWatch {
     synchronized void onLockHeldChanged(boolean isHeld) {
         heldLockCount += isHeld ? 1 : -1;
         if (isHeld && heldLockCount == 1) {
-            checkCountSinceLockAcquired = 0;
+            appCheckCountSinceLockAcquired = 0;
             applicationCheckTimer = environment.after(
                     APP_CHECK_INTERVAL_WHILE_HOLDING_LOCK.toNanos(), this::checkApplicationWhileHoldingLock);
         } else if (heldLockCount == 0) {
@@ -187,7 +187,7 @@ final class PodPriorityWatch implements PodWatch {
         applicationCheckTimer.cancel();
         applicationCheckTimer = environment.after(
                 APP_CHECK_INTERVAL_WHILE_HOLDING_LOCK.toNanos(), this::checkApplicationWhileHoldingLock);
-        checkCountSinceLockAcquired++;
+        appCheckCountSinceLockAcquired++;
         checkCountSinceLastAppRequest = hasAppSentRequestSinceLastCheck ? 0 : checkCountSinceLastAppRequest + 1;
         hasAppSentRequestSinceLastCheck = false;
         if (checkCountSinceLastAppRequest == CHECKS_WITHOUT_APP_REQUEST_BEFORE_READING_POD) {
@@ -206,7 +206,7 @@ final class PodPriorityWatch implements PodWatch {
     private void yieldLocksIfPodIsFailingOrSlowToStart() {
         boolean isGracePeriodOver = containersPhase != ContainersPhase.JUST_STARTED
                 && APP_CHECK_INTERVAL_WHILE_HOLDING_LOCK
-                                .multipliedBy(checkCountSinceLockAcquired)
+                                .multipliedBy(appCheckCountSinceLockAcquired)
                                 .compareTo(ContainersPhase.MIN_UPTIME_TO_COUNT_AS_STABLE)
                         >= 0;
         if (heldLockCount > 0
