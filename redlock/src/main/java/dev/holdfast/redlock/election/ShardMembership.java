@@ -447,7 +447,8 @@ final class ShardMembership {
         }
         updateOwnEntry(executor);
         mayHaveEntryInRedis |= ownEntry.isMember();
-        maxLeaseCoveredByRosterEntryMillis = Math.min(maxLeaseCoveredByRosterEntryMillis, ownEntry.maxSafeLeaseMillis());
+        maxLeaseCoveredByRosterEntryMillis =
+                Math.min(maxLeaseCoveredByRosterEntryMillis, ownEntry.maxSafeLeaseMillis());
         isPollInFlight = true;
         lastRosterPollAt = now;
         String text = mayHaveEntryInRedis ? ownEntry.toText() : "";
