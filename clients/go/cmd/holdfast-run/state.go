@@ -135,8 +135,8 @@ func openExisting(path string, flag int) (*os.File, error) {
 	return os.OpenFile(path, flag|syscall.O_NOFOLLOW|syscall.O_NONBLOCK, 0)
 }
 
-// openOrCreate opens a file for writing, and creates it if necessary. It uses two steps, because with the sysctl
-// fs.protected_regular, a plain O_CREAT fails on an existing file of another user.
+// openOrCreate creates a file with O_EXCL, or opens it without O_CREAT if it exists. With the sysctl
+// fs.protected_regular, a plain O_CREAT would fail on an existing file of another user.
 func openOrCreate(path string, mode fs.FileMode) (*os.File, error) {
 	file, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE|os.O_EXCL, mode)
 	if errors.Is(err, fs.ErrExist) {

@@ -40,7 +40,7 @@ public final class Sights {
     private final String serversFingerprint;
 
     /**
-     * Evaluates one probe result for each node.
+     * Determines which Redis servers may vote, from one probe result for each node.
      *
      * @param sights the probe results, in node order
      */

@@ -63,8 +63,8 @@ public enum Standing {
     /**
      * How far back this priority moves a waiter in the queue. The queue is sorted by arrival time, and each step adds
      * about a year to the waiter's arrival time. The value must never change, because other versions of Holdfast derive
-     * a waiter's priority from its queue position. They assume that a priority's range begins 16 steps before this
-     * offset.
+     * a waiter's priority from its queue position. {@link #queuePositionBehindHigherPriorities} has the boundaries
+     * between the priorities.
      */
     private final double queueOffsetInSteps;
 

@@ -85,7 +85,8 @@ final class WaitingPodNotifier {
     }
 
     /**
-     * Records an Event on each waiting pod whose last Event is outdated or about to expire.
+     * Records an Event on each pod whose containers wait for the lock (start policy {@code WhenHeld}), if the pod's last
+     * Event is outdated or about to expire.
      *
      * @param lock the lock with its status from before this reconciliation
      * @return false if the rate limit has deferred some pods to the next {@link #RATE_LIMIT_WINDOW}

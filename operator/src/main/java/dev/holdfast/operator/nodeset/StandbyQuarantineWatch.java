@@ -40,8 +40,8 @@ final class StandbyQuarantineWatch {
     }
 
     /**
-     * Starts timing the quarantine of each reachable Redis node that is excluded from a quorum, either that of the node
-     * set itself or that of a namespace's logical set. Blocks on Redis.
+     * Starts timing the quarantine of each reachable Redis node that may not vote. The node set and each namespace's
+     * keys on it have separate quarantines. Blocks on Redis.
      */
     void watch(RedisNodeSet set, Secret nodesSecret) {
         Credentials credentials = NodeFiles.credentials(nodesSecret);

@@ -30,12 +30,15 @@ import java.util.function.Predicate;
  * that differ between the {@linkplain LockKind kinds of lock}. A request without a worker id is called anonymous, and is
  * never assigned a term.
  *
+ * <p>A worker's <i>validity</i> is how long it may keep working without another poll. Its <i>reservation</i> is how long
+ * no other worker gets its term.
+ *
  * <p><b>Life of a term.</b>
  *
  * <ol>
  *   <li>A term begins, and the connected workers are told to poll. The first that wants a term gets it.
- *   <li>Each of its polls extends its validity, and reserves the term for it for one lease duration, because a step of
- *       its work may block for longer than the validity.
+ *   <li>Each poll extends the worker's validity. It also renews the reservation for one lease duration, because a step
+ *       of the work may block for longer than the validity.
  *   <li>If the worker crashes, a worker that appears afterwards may continue with the same fencing token. After a
  *       second crash within ten minutes it may not, except with {@code WhenHeld}.
  *   <li>If the worker stops polling, the term expires once both validity and reservation have run out. The policy then
@@ -45,7 +48,7 @@ import java.util.function.Predicate;
  *
  * <p><b>Invariants.</b> At most one worker works under a term, because the term passes to another worker only after the
  * previous one has closed its connection or has expired. A worker gets validity only in the response to its own poll,
- * so a frozen worker cannot block the lock for another lease. Exclusion between pods does not depend on this class: it
+ * so a frozen worker cannot extend its hold on the term. Exclusion between pods does not depend on this class: it
  * ends terms only by a hand-over, which waits for all granted validity.
  *
  * <p><b>Threading.</b> This is a state machine without threads or I/O, and is not thread-safe. The sidecar calls it
