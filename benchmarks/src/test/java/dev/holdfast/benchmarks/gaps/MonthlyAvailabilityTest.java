@@ -16,14 +16,14 @@ class MonthlyAvailabilityTest {
 
     private static final String RESULT = """
             event;description;contestant;gap_ms;total_ms;setting;bound;kept
-            rollout;a rollout;Holdfast;200;200;Monday;gap ≤ 0.5 s;yes
-            rollout;a rollout;Holdfast;600;1000;Monday;gap ≤ 0.5 s;no
-            rollout;a rollout;Holdfast;400;400;Monday;gap ≤ 0.5 s;yes
-            rollout;a rollout;client-go, its defaults;5000;5000;Monday;;
-            drain;a drain;Holdfast;700;700;Monday;;
-            missing-image;no image;Holdfast;1000;1000;Friday;;
-            crashing;a crash;Holdfast;3000;3000;Friday;;
-            machine-lost;a loss;Holdfast;9000;9000;Monday;;
+            rollout;a rollout;Holdfast;200;200;2027-01-01 with a Xeon;gap ≤ 0.5 s;yes
+            rollout;a rollout;Holdfast;600;1000;2027-01-02 with a Xeon;gap ≤ 0.5 s;no
+            rollout;a rollout;Holdfast;400;400;2027-01-02 with a Xeon;gap ≤ 0.5 s;yes
+            rollout;a rollout;client-go, its defaults;5000;5000;2027-01-02 with a Xeon;;
+            drain;a drain;Holdfast;700;700;2027-01-02 with a Xeon;;
+            missing-image;no image;Holdfast;1000;1000;2027-01-03 with an EPYC;;
+            crashing;a crash;Holdfast;3000;3000;2027-01-03 with an EPYC;;
+            machine-lost;a loss;Holdfast;9000;9000;2027-01-02 with a Xeon;;
             """.replace(';', '\t');
 
     @TempDir
@@ -52,7 +52,7 @@ class MonthlyAvailabilityTest {
 
     @Test
     void runThatFailedIsNotLeftOut() throws IOException {
-        String result = RESULT + "drain;a drain;Holdfast;-;-;Monday;;failed\n".replace(';', '\t');
+        String result = RESULT + "drain;a drain;Holdfast;-;-;2027-01-02 with a Xeon;;failed\n".replace(';', '\t');
 
         assertThatIllegalArgumentException().isThrownBy(month(result)::table).withMessageContaining("--drains 0");
         assertThat(month(result, "--drains", "0").table()).contains("| all | | 17.0 s | 36.0 s |");
@@ -64,7 +64,7 @@ class MonthlyAvailabilityTest {
         assertThat(GapResults.parse(RESULT).table())
                 .contains(
                         "| a rollout | 3 | 5.0 (5.0) |  | 0.4 (0.6) | gap ≤ 0.5 s, **missed in 1 of 3** |",
-                        "on Monday, and on Friday.");
+                        "Measured with a Xeon, and with an EPYC.");
     }
 
     @ParameterizedTest
