@@ -7,6 +7,7 @@ import dev.holdfast.client.Sidecar.Response.NotHeld;
 import dev.holdfast.client.Sidecar.WaitOptions;
 import java.time.Duration;
 import java.util.List;
+import java.util.Objects;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
@@ -46,7 +47,8 @@ class InMemoryLocksTest extends HoldfastContract {
                 .get();
         assertThat(sidecar.renew("orders", all).get()).isInstanceOf(Held.class);
 
-        Held part = new Held(key, all.fencingTokens().get(key), 0, Duration.ZERO, Duration.ZERO, false);
+        long token = Objects.requireNonNull(all.fencingTokens().get(key));
+        Held part = new Held(key, token, 0, Duration.ZERO, Duration.ZERO, false);
         sidecar.release("orders", part, Duration.ZERO).get();
 
         assertThat(sidecar.renew("orders", all).get()).isInstanceOf(NotHeld.class);
