@@ -102,9 +102,9 @@ public final class NodeSpreader {
     }
 
     /**
-     * Evicts one Redis pod that shares its Kubernetes node with another, so that the scheduler places it elsewhere. It
-     * does so only if {@code canSpareRedisNode} returns true, the backoff since the last such eviction has elapsed, and
-     * their limit is not reached.
+     * Evicts one Redis pod that shares its Kubernetes node with another, so that the scheduler places it elsewhere. The
+     * eviction requires that {@code canSpareRedisNode} returns true, and that the backoff since the last eviction has
+     * elapsed. The number of evictions is also limited; see {@link MoveHistory}.
      *
      * @param nodes the set's StatefulSets in order, read before the nodes were inspected
      * @param canSpareRedisNode whether one Redis node may be down now; it may inspect the nodes again

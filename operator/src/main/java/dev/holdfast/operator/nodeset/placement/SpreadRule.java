@@ -126,8 +126,9 @@ public enum SpreadRule {
                         .build());
             case SEPARATE_HOSTS_REQUIRED -> {
                 hostConstraint.setWhenUnsatisfiable(DO_NOT_SCHEDULE);
-                // Skew is measured against the Kubernetes node with the fewest pods. If there are fewer than minDomains
-                // Kubernetes nodes, that minimum counts as 0, so none gets a second pod.
+                // Setting minDomains keeps a second Redis pod off every Kubernetes node. The constraint limits the
+                // skew: a Kubernetes node's pod count minus the lowest count of any. With fewer than minDomains
+                // Kubernetes nodes, the scheduler takes that lowest count as 0, even if each already has a pod.
                 hostConstraint.setMinDomains(nodeCount);
             }
         }
