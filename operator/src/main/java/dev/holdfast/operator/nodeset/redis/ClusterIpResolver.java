@@ -25,8 +25,9 @@ final class ClusterIpResolver {
     private final LinkedHashMap<String, String> clusterIpsByHost = new LinkedHashMap<>();
 
     /**
-     * The resolver for managed nodes, which treats every host as a Service name. It cannot infer that from the known
-     * ClusterIPs, because a set's status lists them only after the bootstrap.
+     * The resolver for managed Redis nodes. It is told that every host name is a Kubernetes Service, so that it looks
+     * names up only in the cluster's DNS zone. A default resolver does so only for a host with a known ClusterIP or a
+     * fallback host, and a node set's status lists its ClusterIPs only after the bootstrap.
      */
     private final NodeResolver resolver = NodeResolver.ofServices(this::clusterIp);
 

@@ -83,8 +83,8 @@ public final class LockAdmin {
                 LockFile.Nodes lockNodes,
                 Set<String> podsDeniedRenewal,
                 Duration releaseWaitTimeout) {
-            // Block the renewals of this cluster's pods only, because only a pod's own operator knows whether it would
-            // keep working without the lock.
+            // If several clusters share the lock, block the renewals of this cluster's pods only. A pod might keep
+            // working after it has lost the lock, and only the operator of its own cluster knows whether it would.
             Set<String> holders = lockNodes
                     .sharing()
                     .map(sharing -> podsDeniedRenewal.stream()
@@ -99,7 +99,7 @@ public final class LockAdmin {
                         it -> pauseMarkers.advance(
                                 toEngineNodeSet(it, lockNodes), it.resolver(), holders::contains, releaseWaitTimeout));
             } catch (IllegalArgumentException e) {
-                // A set that was stored earlier may have an address that the current CRD would reject.
+                // A Redis address may be invalid, if the node set was created under an older CRD that allowed it.
                 return new PauseState(false, false, 0, List.of(), List.of(String.valueOf(e.getMessage())));
             }
             return new PauseState(

@@ -18,7 +18,10 @@ public final class LockEntriesSnapshot {
     /** The state of one lock's slots or shards, according to a quorum of voting nodes. */
     public interface LockSlots {
 
-        /** Whether the pod's term with this fencing token has ended. See {@link LockEntries#hasEnded}. */
+        /**
+         * Whether the Redis nodes prove that the pod's lease with this fencing token has ended: it was released, or a
+         * later lease has followed it. See {@link LockEntries#hasEnded}.
+         */
         boolean hasTermEnded(int slot, String pod, long token);
 
         /** Returns the lease that is stored for a slot. Its holder may no longer be running. */
@@ -34,9 +37,10 @@ public final class LockEntriesSnapshot {
     public record StoredLease(String holder, long renewalSequence) {}
 
     /**
-     * Returns the entries of one lock, or empty if its set has no quorum.
+     * Returns the stored state of one lock's slots, or empty if the lock's node set has no quorum.
      *
-     * @param uid the UID of the node set itself, or of a logical set on its nodes
+     * @param uid the UID of the lock's node set. On Redis nodes that several namespaces share, each namespace has a
+     *     logical node set with its own UID
      */
     public Optional<LockSlots> forLock(String uid, String lock) {
         if (!entries.hasQuorum(uid)) {

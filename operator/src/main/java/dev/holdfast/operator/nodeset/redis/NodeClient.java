@@ -41,8 +41,9 @@ public interface NodeClient {
     <T> T withAdminAccess(RedisNodeSet set, Credentials operatorCredentials, Function<SharedNodes, T> work);
 
     /**
-     * Reads the leases that the Redis nodes store for these locks. Do not call it from a reconciliation thread, because
-     * it blocks without giving up that thread's concurrency permit.
+     * Reads the leases that the Redis nodes store for these locks. Do not call it from a reconciliation thread. Only a
+     * limited number of reconciliations run at once, and this call would keep one of their permits while it waits for
+     * Redis.
      *
      * @param slotCountsBySetUidAndLock the number of slots or shards to read, by set UID and then by lock name; see
      *     {@link LockEntries#read}
@@ -62,9 +63,10 @@ public interface NodeClient {
      * Sidecars do the same, but a node set may have no running sidecar. Returns at once, and monitoring continues for
      * two minutes after the last call.
      *
-     * @param uids the sets on which a node does not vote: this set itself, or logical sets on its nodes
+     * @param uids the UIDs of the node sets in which some Redis node does not vote. These are {@code set} itself, or
+     *     the logical node sets of the namespaces that share its Redis nodes
      * @param earlyEndPolicies returns the policy that may end a set's quarantine early, by UID
-     * @return the expected time of a quorum for each set that lacks one, by UID
+     * @return when each set without a quorum is expected to have one again, by UID
      */
     Map<String, Instant> watchQuarantine(
             RedisNodeSet set,
@@ -73,9 +75,9 @@ public interface NodeClient {
             Credentials credentials);
 
     /**
-     * Returns how often {@link #watchQuarantine} has ended a node's quarantine while too few other nodes were readable,
-     * so that the order of fencing tokens depends on wall clocks. External nodes are not counted, because every new
-     * external set starts that way. Never blocks.
+     * Returns how often {@link #watchQuarantine} has ended a Redis node's quarantine although too few other nodes had
+     * reported their greatest fencing token. The node's tokens then restart from the wall clock, so their order depends
+     * on correct clocks. External nodes are not counted, because every new external set starts that way. Never blocks.
      */
     default long countQuarantinesEndedByWallClock() {
         return 0;

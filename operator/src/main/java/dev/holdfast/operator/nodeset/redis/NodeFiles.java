@@ -85,8 +85,8 @@ public record NodeFiles(String operatorPassword, List<NodeUser> users, String fu
     }
 
     /**
-     * Parses the Redis nodes' Secret, and generates the operator's password if it is missing. Running nodes do not know
-     * a new password, so the operator then replaces their pods.
+     * Parses the Redis nodes' Secret. If the operator's password is missing, a new one is generated. Redis pods that
+     * are already running do not accept the new password, so the operator then has to replace them.
      */
     public static NodeFiles read(Optional<Secret> nodeFilesSecret) {
         String password = nodeFilesSecret
