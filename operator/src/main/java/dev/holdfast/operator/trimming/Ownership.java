@@ -37,8 +37,9 @@ final class Ownership {
     }
 
     /**
-     * Whether the owner is any lock, or is a node set for which the operator would use this object's name. Users choose
-     * the name of a lock's Service, and so of its EndpointSlices.
+     * Whether the object is owned by a lock, or is owned by a node set and has a name that the operator would use for
+     * that set. The name is not checked for a lock, because users choose the names of its Service and thereby of its
+     * EndpointSlices.
      */
     static boolean isOwnedByLockOrNamedAfterNodeSet(JsonNode owner, JsonNode resource) {
         return isLock(owner) || isObjectNamedAfterOwner(owner, resource);
@@ -133,8 +134,8 @@ final class Ownership {
     }
 
     /**
-     * Returns the object's name. It is already available while the owners and the data are trimmed, because the API
-     * server serializes it first.
+     * Returns the object's name. Trimming rules may call this on a partly parsed object, because the API server
+     * serializes the name before {@code ownerReferences} and {@code data}.
      */
     static String name(JsonNode resource) {
         return resource.at("/metadata/name").asText();

@@ -68,7 +68,10 @@ final class TrimRules {
 
     private static final Pattern HOLDFAST_KEY_PATTERN = Pattern.compile("([\\w-]+\\.)?holdfast\\.dev/.+");
 
-    /** The operator's field managers. The SDK applies objects under the names of its controllers. */
+    /**
+     * The operator's field manager names in {@code managedFields}. The Java Operator SDK uses the name of each
+     * controller as its field manager for server-side apply.
+     */
     private static final Set<String> OPERATOR_FIELD_MANAGERS = Set.of("distributedlock", "redisnodeset");
 
     private static final Fields IDENTITY_FIELDS = fields().with(OBJECT_NAME_SHAPE, "name")
@@ -255,8 +258,8 @@ final class TrimRules {
     }
 
     private static Resource lockShape() {
-        // Older CRDs allowed a targetPort of any length. Truncating it is safe, because the API server also rejects a
-        // Service with the truncated name.
+        // Older CRDs allowed a targetPort name of any length. Truncating it to 64 characters changes no outcome: the
+        // name is still too long for a port, so the API server rejects the Service either way.
         Shape ports = items(20, fields().with(stringPrefix(64), "targetPort").andOtherFields());
         Shape service = fields().with(ports, "ports").andOtherFields();
         return customResourceShape(
@@ -366,9 +369,9 @@ final class TrimRules {
     private static Fields podStatusFields() {
         Fields condition = fields().with(scalar(80), "type")
                 .with(stringPrefix(32), "status", "reason", "lastTransitionTime")
-                // Truncate the message. A holder's sidecar keeps its message within this limit, so the fencing token at
-                // the end survives. The message of a pod that holds nothing may be longer, but the code that says why
-                // comes before its free text.
+                // Truncating a condition's message loses nothing that the operator parses. A lock holder's sidecar
+                // keeps its message within this limit, so the fencing token at the end survives. Other pods' messages
+                // may be longer, but their machine-readable cause comes before the free text.
                 .with(stringPrefix(ConditionMessage.LONGEST), "message");
         Shape conditions = items(PodContract.MOST_LOCKS + 4, condition)
                 .where((it, pod) -> isHoldfastCondition(it.path("type"))
@@ -599,8 +602,9 @@ final class TrimRules {
     }
 
     /**
-     * Returns the rule for a kind that the operator writes with server-side apply. It keeps the operator's
-     * managedFields entry, which the SDK uses for its comparison.
+     * Returns the trimming rule for a kind that the operator writes with server-side apply. The rule keeps the
+     * operator's {@code managedFields} entry, which the Java Operator SDK needs to compare the actual object with the
+     * desired one.
      */
     private static KindRule serverSideApplyRule(
             BiPredicate<JsonNode, JsonNode> ownerFilter, Fields content, int budgetBytes) {
