@@ -14,8 +14,9 @@ import java.util.concurrent.Flow;
 /**
  * A body subscriber that fails a response whose body stalls. The JDK's request timeout only covers the headers.
  *
- * <p>Such a body can also be a watch: an informer whose first WebSocket fails uses plain HTTP from then on. HTTP has no
- * ping, so the API server is asked to end each such watch after a few seconds, which proves that the connection works.
+ * <p>The response may also be a Kubernetes watch, because an informer whose first WebSocket fails uses plain HTTP from
+ * then on. HTTP has no ping, so a watch without events would look stalled. The API server is therefore asked to end
+ * each such watch after a few seconds, and that regular end proves that the connection works.
  */
 public final class IdleTimeoutBodySubscriber<T> implements BodySubscriber<T> {
 

@@ -76,8 +76,9 @@ public final class PingingWatchListener implements WebSocket.Listener {
     }
 
     /**
-     * Marks the watch as current up to the time of the ping. The informer requests one message at a time, so it has
-     * read all earlier events by now.
+     * Records that the watch has delivered all events up to the time when the ping was sent, which the pong carries.
+     * WebSocket messages arrive in order, and the informer requests one at a time, so it has read every event that
+     * preceded this pong.
      */
     @Override
     public @Nullable CompletionStage<?> onPong(WebSocket socket, ByteBuffer message) {
@@ -104,8 +105,8 @@ public final class PingingWatchListener implements WebSocket.Listener {
     @Override
     public @Nullable CompletionStage<?> onClose(WebSocket socket, int status, String reason) {
         if (status == ABNORMAL_CLOSURE_STATUS) {
-            // Report an error instead of a close. Fabric8 would try to echo this status, and would relist if the watch
-            // had only just started.
+            // The connection broke without a Close frame. Report that to Fabric8 as an error. On a close, Fabric8 would
+            // try to send this status code back, and would relist if the watch had only just started.
             socket.abort();
             onError(socket, new EOFException("the connection of a watch was closed"));
         } else {
