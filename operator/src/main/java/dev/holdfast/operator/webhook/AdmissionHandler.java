@@ -135,9 +135,10 @@ public final class AdmissionHandler {
     }
 
     /**
-     * Whether the webhook is being reinvoked for a pod that it has already injected during this request. That shows as
-     * a sidecar that is missing from {@code managedFields}, which the API server fills from the creator's request
-     * before it calls any webhook.
+     * Whether the API server is calling the webhook again for a pod that already got its sidecar during this same
+     * request. In that case the pod has the sidecar, but {@code managedFields} does not list it. The API server fills
+     * that field from the creator's request before it calls any webhook, so it lists only a sidecar that the creator
+     * sent.
      */
     private static boolean isReinvocation(JsonNode pod) {
         JsonNode managers = pod.at("/metadata/managedFields");

@@ -33,8 +33,9 @@ final class AutoCpuRequest {
     private static final long MAX_REQUEST_MILLICORES = 100;
 
     /**
-     * The extra request for a pod with several leader elections. With less, elections that start or move at the same
-     * time take longer than their leases; see benchmarks/reports/cpu.md.
+     * The CPU that is added to the sidecar's request if the pod has more than one leader election. With less CPU,
+     * elections that start or change their leader at the same time take longer than their lease duration; see
+     * benchmarks/reports/cpu.md.
      */
     private static final int MULTI_ELECTION_EXTRA_MILLICORES = 20;
 

@@ -57,8 +57,9 @@ record EnvVarInjector(SidecarPorts ports, ProxyBypass proxyBypass) {
             }
         }
         for (EnvVar list : proxyBypass.noProxyVariablesToAdd(container)) {
-            // A new no_proxy variable may extend an existing one of the same name. Insert it right after that one,
-            // because otherwise kubectl apply would try to move it there, and fail because a pod's spec is immutable.
+            // An added variable such as no_proxy=$(no_proxy),127.0.0.1 repeats the name of an existing one. Insert it
+            // directly after that one. Otherwise a later kubectl apply would try to move the two together, and would
+            // fail because a pod's spec is immutable.
             int extended = list.getValue().contains(list.getName()) ? lastIndexOf(list.getName(), variables) : -1;
             insert(path, extended < 0 ? variables.size() : extended + 1, list, variables, patch);
         }

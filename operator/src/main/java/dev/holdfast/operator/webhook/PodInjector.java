@@ -134,9 +134,9 @@ final class PodInjector {
         Optional<Container> wait = Optional.empty();
         List<PatchOperation> patch = new ArrayList<>();
         List<String> warnings = new ArrayList<>(ports.portConflictWarnings(declared));
-        // An existing sidecar keeps its resources, because an autoscaler's webhook may have chosen them. Only an
-        // automatic CPU request is adjusted. Nor does its pod get the init container holdfast-wait, because the
-        // sidecar's image may be too old to run it.
+        // The pod may already have a sidecar. That sidecar keeps its resources, because an autoscaler's webhook may
+        // have chosen them. Only a CPU request that this webhook computed is adjusted. The init container holdfast-wait
+        // is not added to such a pod, because the sidecar's image may be too old to run it.
         Optional<Container> present = SidecarContainer.findIn(pod.getSpec());
         boolean isNew = present.isEmpty();
         boolean isAuto = isAutoCpuEnabled();

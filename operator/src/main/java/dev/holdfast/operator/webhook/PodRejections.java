@@ -300,9 +300,11 @@ final class PodRejections {
     }
 
     /**
-     * Rejects a pod whose lock Secret comes from a backup and has not been rewritten by the operator yet, because a
-     * sidecar keeps the Redis nodes that it started with. A Secret that is owned by an earlier lock of this namespace
-     * is accepted, because users reapply a lock together with its pods.
+     * Rejects a pod if its lock's Secret was restored from a backup, and the operator has not rewritten it yet. The
+     * Secret may name outdated Redis nodes, and a sidecar keeps using the nodes that it started with.
+     *
+     * <p>A Secret that is still owned by an earlier lock of this namespace does not count as restored. Users often
+     * recreate a lock together with its pods, and those pods must be admitted.
      */
     static void checkLockSecretNotRestored(Pod pod, String namespace, String lock, Optional<Secret> lockSecret)
             throws PodRejectedException {

@@ -79,8 +79,9 @@ final class ProxyBypass {
             // Create a list only if all envFrom sources were readable. An unreadable one may define a list, which a new
             // one would override.
             if (knowsAll && !isSet(list, known) && hasProxyVariableInSameLetterCase(list, known)) {
-                // Programs read only one of NO_PROXY and no_proxy. If the other one is set, the new variable copies it,
-                // so that its entries are not lost. That one already includes 127.0.0.1.
+                // If the list exists in the other letter case (NO_PROXY or no_proxy), the new variable references it. A
+                // program reads only one of the two, and would otherwise miss the existing entries. The existing list
+                // already has 127.0.0.1, or got it in the loop above.
                 String value = ProxyVariableSource.NO_PROXY_VARIABLES.stream()
                         .filter(other -> isSet(other, known))
                         .map(ProxyBypass::variableReference)

@@ -84,9 +84,10 @@ final class SidecarContainer {
     }
 
     /**
-     * Selects the JVM options for a sidecar that runs only elections, in a pod without Mutex locks. The image chooses
-     * its options by the container's working directory, which older images simply ignore. An environment variable would
-     * make the JVM print a log line that is not JSON.
+     * Selects the JVM options for a sidecar that runs only elections, in a pod without Mutex locks. It does so by
+     * setting the container's working directory, from which the image chooses its options. Older images ignore the
+     * directory. The options are not passed in an environment variable, because the JVM would then print a log line
+     * that is not JSON.
      */
     static Container withJvmOptionsForElections(Container sidecar, int electionCount) {
         return new ContainerBuilder(sidecar)

@@ -24,11 +24,13 @@ import java.util.stream.IntStream;
  * even if the kubelet skips the sidecar's startup probe. It runs after the sidecar, and exits once the pod holds its
  * locks.
  *
- * <p>Once this container has exited, the kubelet starts the application without waiting for the probe. If the kubelet
- * cannot create the containers yet, the pod could then never hand the lock over safely, because they might start later
- * without it. Each container therefore also mounts an empty directory whose subpath is the value of the {@code
- * holdfast.dev/may-start} annotation. While the sidecar keeps that annotation empty, the kubelet cannot create a
- * container. See decision 62 in docs/decisions.md.
+ * <p>The init container alone leaves a gap. Once it has exited, the kubelet starts the application's containers as soon
+ * as it can, without waiting for the probe. If they are delayed, the pod cannot safely hand its lock over, because they
+ * might still start afterwards.
+ *
+ * <p>A volume mount closes that gap. Each application container mounts an empty volume, with the value of the
+ * {@code holdfast.dev/may-start} annotation as the subpath. The kubelet cannot create a container whose subpath expands
+ * to an empty value, so the sidecar blocks the start by emptying the annotation. See decision 62 in docs/decisions.md.
  */
 final class WaitContainer {
     private static final String START_GATE_VOLUME = "holdfast-start";
@@ -88,9 +90,10 @@ final class WaitContainer {
     }
 
     /**
-     * Builds the volume whose mounts keep the kubelet from creating containers while the {@code holdfast.dev/may-start}
-     * annotation is empty. The annotation's value is the mounted subpath, and the application can edit it. The volume
-     * is therefore empty, so that no subpath exposes a file.
+     * Builds the empty volume with which the sidecar can block the start of the application's containers. Each
+     * container mounts it with the value of the {@code holdfast.dev/may-start} annotation as the subpath, and the
+     * kubelet cannot create the container while that value is empty. The volume has no files, because the application
+     * can edit the annotation and could otherwise expose one.
      */
     static Volume startGateVolume() {
         return new VolumeBuilder()
