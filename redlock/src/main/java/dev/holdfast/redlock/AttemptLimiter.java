@@ -26,11 +26,12 @@ final class AttemptLimiter {
     private int attemptsInFlight;
 
     /**
-     * Starts an attempt now, or when the number in flight drops below the limit.
+     * Starts an attempt to acquire a lock now, or when the number of attempts in flight drops below the limit.
      *
-     * @param hasWaited whether the contender has waited for this lock
-     * @param start starts the attempt, or returns false if the contender has withdrawn. After true, {@link #onAttemptDecided}
-     *     must follow in a later task
+     * @param hasWaited whether the contender has already waited for this lock. Its attempt then starts before those of
+     *     new contenders
+     * @param start starts the attempt and returns true, or returns false if the contender has withdrawn. For each
+     *     started attempt, the caller must call {@link #onAttemptDecided} in a later engine task
      */
     void submit(boolean hasWaited, BooleanSupplier start) {
         (hasWaited ? queuedAttemptsOfWaitingContenders : queuedFirstAttempts).add(start);

@@ -167,8 +167,9 @@ final class Claim {
     }
 
     /**
-     * Cancels the acknowledgements of external Redis servers that have been replaced. The voter's reply lists which
-     * server belongs at each node index, and an acknowledgement from a server that this list disputes is cancelled.
+     * Cancels the acknowledgements of external Redis servers that have been replaced. {@code voter} is the server that
+     * has just replied, and its member list names the server that belongs at each node index. An acknowledgement is
+     * cancelled if that list names another server in place of its sender; see {@link #doesOtherVoterDisputeServer}.
      * Returns whether any was cancelled.
      */
     private boolean cancelVotesOfReplacedServers(

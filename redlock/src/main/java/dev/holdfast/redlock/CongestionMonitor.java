@@ -78,8 +78,8 @@ final class CongestionMonitor {
     }
 
     /**
-     * Counts the nodes that are unresponsive or have recently failed. They may still have records of other processes'
-     * failed attempts.
+     * Counts the Redis nodes that are unresponsive or have recently failed. Such a node may have missed the release of
+     * another process's failed attempt, and so may show a lock as held although nobody holds it.
      */
     long countRecentlyFailedNodes(Tick now) {
         return Arrays.stream(nodes)

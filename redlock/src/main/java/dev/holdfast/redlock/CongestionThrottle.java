@@ -4,9 +4,10 @@ import java.util.LinkedHashSet;
 import java.util.SequencedSet;
 
 /**
- * A rate limiter for the lock attempts or the polls of standbys. It throttles only while {@link CongestionMonitor}
- * reports congestion, so that the Redis nodes and this process have time for renewals. A process with few locks is
- * seldom throttled. Only engine tasks use it.
+ * A rate limiter for standbys, which are contenders that wait for a lock without a timeout. One instance limits their
+ * attempts to acquire locks, and another their polls. It throttles only while {@link CongestionMonitor} reports
+ * congestion, so that the Redis nodes and this process have time for renewals. A process with few locks is seldom
+ * throttled. Only engine tasks use it.
  */
 final class CongestionThrottle {
 
@@ -21,10 +22,10 @@ final class CongestionThrottle {
     private int permitsUsed;
 
     /**
-     * Creates a rate limiter.
+     * Creates a rate limiter that allows {@link #PERMITS_PER_PERIOD} actions in each period.
      *
-     * @param periodLengthInCongestionDelays the length of a period, as a multiple of the congestion delay. The slower the nodes respond, the
-     *     fewer requests all processes send
+     * @param periodLengthInCongestionDelays the length of a period, as a multiple of the measured queueing delay of
+     *     requests to Redis. So the slower the nodes respond, the fewer requests each process sends
      */
     private CongestionThrottle(Engine engine, int periodLengthInCongestionDelays) {
         this.engine = engine;

@@ -124,10 +124,11 @@ public final class Contender {
     }
 
     /**
-     * Sets the priority and the preference rank like {@link #stand(Standing, int)}.
+     * Sets the priority and the preference rank like {@link #stand(Standing, int)}, and can also tell the lock's holder
+     * that this contender's application is actively requesting the lock.
      *
-     * @param isRequestingLock whether the application is requesting the lock. {@link Redlock#findRequestingWaiter} then finds this
-     *     contender, as long as its priority is higher than {@link Standing#IDLE}
+     * @param isRequestingLock if true, {@link Redlock#findRequestingWaiter} finds this contender. It is ignored unless
+     *     the priority is higher than {@link Standing#IDLE}
      * @hidden
      */
     public void stand(Standing standing, int preference, boolean isRequestingLock) {

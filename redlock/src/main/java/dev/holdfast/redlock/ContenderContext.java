@@ -25,9 +25,10 @@ final class ContenderContext {
     private final Set<Runnable> engineCloseHandlers = new HashSet<>();
 
     /**
-     * What earlier contenders have observed of each lock, by slot name. A crashed holder is detected by seeing its
-     * record unchanged for a whole lease, so a caller that retries without waiting needs these observations. The cache
-     * must be large enough for all keys that callers try in turn.
+     * The lock records that earlier contenders of this process have seen, and since when, by slot name. A crashed
+     * holder is detected by seeing its record unchanged for a whole lease. Without this cache, a caller that repeats
+     * single attempts would restart that timing with each one. The cache must be large enough for all the lock names
+     * that callers cycle through.
      */
     private final Map<String, RecordWatch> recordWatchesBySlotName = new LruMap<>(8192);
 

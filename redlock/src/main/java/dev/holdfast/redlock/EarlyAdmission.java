@@ -30,9 +30,10 @@ public interface EarlyAdmission {
      * An upper limit for the duration of all leases in use. A Redis node that has lost its data must not vote for at
      * least this long (its quarantine), so that every lease that it has forgotten expires first.
      *
-     * @param duration the longest quarantine that any lease, including its {@code lockDelay}, or any {@link Roster}
-     *     entry has needed
-     * @param alsoByClock whether {@link #mayUseClock} could return true, so that it is worth calling
+     * @param duration the limit. It covers every lease so far, including its {@code lockDelay}, and the TTL of every
+     *     entry in a {@link Roster} (a presence list in Redis)
+     * @param alsoByClock whether the quarantine might also end early when the node's fencing tokens have to restart
+     *     from the wall clock. If false, there is no need to call {@link #mayUseClock}
      * @hidden
      */
     record Bound(Duration duration, boolean alsoByClock) {}

@@ -28,8 +28,8 @@ public interface ExternalNode extends LockNode {
     }
 
     /**
-     * Probes the server's status. If a new connection reaches another server, later requests go there too. Never
-     * blocks.
+     * Probes the status of the Redis server at this node's address. If the probe opens a new connection and reaches a
+     * different server than before, later lock requests go to that server too. Never blocks.
      *
      * @param sight receives the result exactly once, within a few seconds
      */
@@ -92,13 +92,15 @@ public interface ExternalNode extends LockNode {
     }
 
     /**
-     * The result of a status probe of one server.
+     * The result of a status probe of one external Redis server.
      *
      * @param run the Redis {@code run_id} of the server process; empty if it is unknown
      * @param status the reply to a {@link Request.Status}
-     * @param members empty unless the status is {@link Reply.Admitted} or {@link Reply.Forgotten}
-     * @param inUse the node indexes whose recorded member some process has reached recently
-     * @param signed the clusters that have stored the same signature as the probe's
+     * @param members the server's member list, which names the server that belongs at each node index; empty unless the
+     *     status is {@link Reply.Admitted} or {@link Reply.Forgotten}
+     * @param inUse the node indexes at which some process has recently reached the server that this list names
+     * @param signed the Kubernetes clusters that have reported reaching the same servers as the probe's sender; see
+     *     {@link Look#signature}
      * @hidden
      */
     record Sight(String run, Reply status, Members members, Set<Integer> inUse, Set<String> signed) {

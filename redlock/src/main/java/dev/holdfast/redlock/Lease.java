@@ -106,8 +106,9 @@ public final class Lease implements AutoCloseable {
      * Lets the application rely on the lock for this entire time, even if the lease in Redis currently has less time
      * left. Beyond the current lease, mutual exclusion holds only if later renewals succeed.
      *
-     * @return false if a hand-over has begun, if the lease has ended or was left to the next process, or if it
-     *     {@linkplain Redlock#expireAfter expires} sooner
+     * @return whether the time was granted. It is refused if a hand-over has begun, if the lease has ended, or if the
+     *     lease was left for a restarted process to resume. It is also refused if {@link Redlock#expireAfter} makes the
+     *     lease expire within this time
      * @hidden
      */
     public boolean promiseAll(Duration time) {
@@ -129,8 +130,9 @@ public final class Lease implements AutoCloseable {
     }
 
     /**
-     * Extends the granted validity even during a hand-over, unless it has already expired. {@link #promise} then
-     * returns the extended validity.
+     * Extends the time for which the application may rely on the lock. Unlike {@link #promise}, it also works after
+     * {@link #stopPromising} has begun a hand-over. It does nothing if the time granted so far has already run out.
+     * Later calls of {@link #promise} return the extended time.
      *
      * @param atMost the maximum validity to grant, from now
      * @hidden

@@ -9,9 +9,10 @@ import java.util.concurrent.Executor;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Resumes a lease that an earlier process saved, without waiting for any Redis node. To the nodes, that process has
- * only paused: the attempt id is the same, and its acknowledgements keep their timestamps, because the clocks belong to
- * the kernel. Thread-safe.
+ * Resumes a lease that an earlier process saved before a restart, without waiting for any Redis node. To the nodes, it
+ * looks as if the holder had only paused, because the attempt id stays the same. The saved timestamps of the nodes'
+ * acknowledgements remain usable, because the kernel's monotonic clocks keep running across a process restart.
+ * Thread-safe.
  *
  * <p>This is safe only if each change of the lease is saved before any other thread can see it, which
  * {@link LeaseState} ensures.

@@ -18,8 +18,9 @@ final class LocalWaitQueue {
      * where other processes cannot see them.
      *
      * <p>The value must exceed {@link QueuedWaiter#ESTIMATED_QUEUE_RANK_THAT_TRIGGERS_POLL} by at least two. A waiter
-     * of another process that polls for its rank then still sees this process's waiters ahead of it, even while one of
-     * them is acquiring the lock.
+     * of another process polls for its true rank when it believes that it is nearly first. That poll must still show
+     * enough of this process's waiters ahead of it, even while one of them is acquiring the lock. Otherwise it would
+     * overtake those that wait only in memory.
      */
     static final int MAX_WAITERS_IN_REDIS_QUEUE = 4;
 

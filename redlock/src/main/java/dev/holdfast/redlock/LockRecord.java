@@ -1,13 +1,14 @@
 package dev.holdfast.redlock;
 
 /**
- * The state of a lock on one Redis node, which every client can read. The sender's sequence numbers only increase, so a
- * record that was renewed or taken over never equals an earlier one.
+ * The state of a lock on one Redis node, which every client can read. Each request of a holder has a greater sequence
+ * number than its last, and attempt ids are never reused. So a record that was renewed or taken over never equals an
+ * earlier one, and an unchanged record shows that the holder has not renewed.
  *
- * @param attempt the id of the attempt that holds the lock, {@link #FREE_LOCK_ATTEMPT_ID}, {@link #BLOCKED_AFTER_RELEASE_ATTEMPT_ID}, or {@code ~w} if the lock is
- *     reserved for the waiter w
- * @param operation the sequence number of the request that wrote this record. For {@link #BLOCKED_AFTER_RELEASE_ATTEMPT_ID}, the wall time in
- *     milliseconds at which the record expires
+ * @param attempt the id of the attempt that holds the lock, {@link #FREE_LOCK_ATTEMPT_ID},
+ *     {@link #BLOCKED_AFTER_RELEASE_ATTEMPT_ID}, or {@code ~w} if the lock is reserved for the waiter w
+ * @param operation the sequence number of the request that wrote this record. For
+ *     {@link #BLOCKED_AFTER_RELEASE_ATTEMPT_ID}, the wall time in milliseconds at which the record expires
  * @param leaseMillis how long another client must see the record unchanged before it may take the lock
  * @hidden
  */

@@ -17,25 +17,28 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Decides when a new server may start to vote in a set of external Redis nodes (admission). The server that previously
- * had a node's address may still be running, and other processes may still count its votes, so a quarantine alone is
- * not enough. Four rules close that gap. Only engine tasks use this class.
+ * Decides when a new server may start to vote in a set of external Redis nodes (admission). Only engine tasks use this
+ * class.
+ *
+ * <p>A quarantine (a waiting period without a vote) alone is not enough. The server that previously had a node's
+ * address may still be running, and other processes may still count its votes. So each server stores a member list,
+ * which names the server that belongs at each node index, and four rules apply:
  *
  * <ol>
- *   <li><b>Replace.</b> The voting servers record the new server. Its quarantine begins when so many have done so that
- *       every quorum with the old server contains one of them.
- *   <li><b>Start.</b> If too few servers vote for that, the set bootstraps: all servers must record the same members,
- *       and every cluster must have stored a signature to confirm that it reaches them. The quarantine then lasts twice
- *       as long.
- *   <li><b>Forget.</b> Each vote includes the membership that its server records. {@code Claim} drops the
- *       acknowledgements of a server that another voter does not record.
+ *   <li><b>Replace.</b> The new server is written into the member lists of the voting servers. Its quarantine begins
+ *       once every quorum that includes the old server also includes a server that lists the new one.
+ *   <li><b>Start.</b> If there are too few voting servers for a replacement, the whole set bootstraps. All servers must
+ *       store the same member list, and every Kubernetes cluster must confirm that it reaches these servers, by storing
+ *       a fingerprint of them. The quarantine then lasts twice as long.
+ *   <li><b>Forget.</b> Each vote includes its server's member list. {@code Claim} drops the acknowledgements of a
+ *       server that is missing from another voter's list.
  *   <li><b>Look again.</b> A server's votes count only while probes on new connections still reach it
  *       ({@link ExternalServerTracker}).
  * </ol>
  *
- * <p>Two more steps serve availability, not safety. A member that is in use is not replaced, so that one process with
- * wrong addresses cannot take a node from the others. And a replaced server is expelled, so that it can become a member
- * again.
+ * <p>Two more steps serve availability, not safety. A member that some process still uses is not replaced, so that one
+ * process with wrong addresses cannot take a node from the others. And a replaced server is expelled: it loses its
+ * right to vote, so that it can join again as a new server.
  */
 final class Membership {
 
@@ -156,9 +159,9 @@ final class Membership {
     }
 
     /**
-     * Identifies the servers that this process reaches; empty if one did not respond. Clusters compare this value
-     * before a new node set starts. It includes {@code maxLeaseDuration}, so that processes with different quarantine
-     * lengths never match.
+     * Returns a fingerprint of the Redis servers that this process reaches; empty if one did not respond. A new node
+     * set starts to vote only after all Kubernetes clusters that share it have reported the same fingerprint. The
+     * fingerprint includes {@code maxLeaseDuration}, so that processes with different quarantine lengths never match.
      */
     private String reachedServersFingerprint() {
         String reached = externalServerTracker.probeResults().serversFingerprint();

@@ -126,8 +126,9 @@ final class QuarantineTimer {
     }
 
     /**
-     * How many microseconds ahead of the wall clock the node's fencing tokens restart. It is the time by which the
-     * quarantine was shortened, so that as much clock skew is tolerated as after a full one.
+     * Returns the microseconds to add to the wall clock when the node's fencing tokens restart from that clock. The
+     * result is the time by which the quarantine was shortened. Tokens thus restart where they would after a full
+     * quarantine, and tolerate as much clock skew.
      */
     long tokenFloorLeadOverWallClockMicros() {
         return engine.rules.tokenFloorLeadOverWallClockMicros(elapsedNanos(), fullQuarantineNanos);

@@ -277,8 +277,8 @@ final class QueuedWaiter implements LocalWaitQueue.Waiter {
     }
 
     /**
-     * Whether the waiter has unsubscribed and only polls. A lock that it last saw free may then have had several
-     * holders since.
+     * Whether the waiter has unsubscribed from the lock's notifications, and only polls. Its view of the lock may then
+     * be stale: a lock that it last saw free may have had several holders since.
      */
     boolean isPollingOnly() {
         return isInRedisQueue && subscriptions.isEmpty();

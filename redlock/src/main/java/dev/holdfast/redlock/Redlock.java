@@ -301,9 +301,9 @@ public final class Redlock implements AutoCloseable {
     }
 
     /**
-     * Sets a deadline, this long from now, beyond which no lease grants validity to the application. Use it when the
-     * application will have exited by then. Earlier grants stay valid, and renewals continue. A later call can only
-     * move the cap earlier.
+     * Sets a deadline, this long from now, after which the application may no longer rely on any lock:
+     * {@link Lease#promise} grants no time beyond it. Use it when the application will have exited by then. Time that
+     * was granted earlier stays valid, and renewals continue. A later call can only move the deadline earlier.
      *
      * @hidden
      */

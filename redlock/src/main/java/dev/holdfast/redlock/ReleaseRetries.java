@@ -10,8 +10,9 @@ import java.util.SequencedSet;
 import java.util.function.Supplier;
 
 /**
- * Retries the releases that one Redis node has missed, until it responds. Otherwise their records would stay for an
- * hour, and every other process would have to wait a whole lease for each of them. Only engine tasks use it.
+ * Retries the lock releases that one Redis node has missed, until it responds. Otherwise the node would show those
+ * locks as held for an hour. Every other process would have to watch each of them for a whole lease before it could
+ * acquire it on that node. Only engine tasks use this class.
  *
  * <p>While the node is failing, only one release at a time is in flight, so the load does not grow with the length of
  * the outage.
@@ -19,8 +20,9 @@ import java.util.function.Supplier;
 final class ReleaseRetries {
 
     /**
-     * The limit of pending releases, several times the number of keys in a sidecar. Beyond it, the oldest release is
-     * dropped, and its record is left to expire.
+     * The maximum number of releases that wait for a retry. It is several times the number of lock keys that one
+     * sidecar may hold at once. Beyond it, the oldest release is dropped, and its lock record in Redis is left to
+     * expire.
      */
     static final int MAX_PENDING_RELEASES = 4096;
 

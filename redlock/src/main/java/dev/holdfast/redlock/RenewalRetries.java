@@ -5,9 +5,10 @@ import java.util.List;
 import java.util.Set;
 
 /**
- * The callbacks that retry the renewals which some Redis node has missed. They run as soon as a node is seen in
- * quarantine, for example after a restart. The retry is urgent, because such a node's reply counts only while its
- * previous acknowledgement of the lease is still valid. Only engine tasks use it.
+ * The callbacks that retry the lease renewals which some Redis node has missed. They all run as soon as a node is seen
+ * in quarantine, for example after a restart. A quarantined node gives no new votes, but can extend its earlier vote
+ * for a lease while that vote is still valid. The retry must therefore arrive before that vote expires. Only engine
+ * tasks use this class.
  */
 final class RenewalRetries {
     private final Set<Runnable> pendingRetries = new LinkedHashSet<>();

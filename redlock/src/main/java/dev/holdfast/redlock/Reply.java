@@ -45,9 +45,10 @@ public sealed interface Reply {
     record Observed(LockRecord record, long number, int rank) implements Reply {}
 
     /**
-     * The entries of a roster, in reply to {@link Request.Enlist}.
+     * The entries of a {@link Roster}, a presence list in which processes register with a TTL. It is the reply to
+     * {@link Request.Enlist}.
      *
-     * @param entries the remaining TTL of each entry in milliseconds, by the node's clock
+     * @param entries maps the text of each entry to its remaining TTL in milliseconds, by the node's clock
      * @hidden
      */
     record Listed(Map<String, Long> entries) implements Reply {}
@@ -85,12 +86,15 @@ public sealed interface Reply {
     record Admitted(String run, String generation, long max) implements Reply {}
 
     /**
-     * The status of a node that may have lost data that it acknowledged, and therefore has no vote.
+     * The status of a Redis node that has restarted or was wiped. It may have lost data that it acknowledged, and
+     * therefore has no vote.
      *
      * @param run the Redis {@code run_id} of the server process
      * @param nonce identifies this data loss
-     * @param generation the generation in the node's marker key, or empty if the marker is lost
+     * @param generation the id that the node's data got when the node was last allowed to vote; empty if the marker key
+     *     that stores this id is lost
      * @param max the greatest fencing token that the node still has
+     * @param durable whether the marker key says that the node keeps its data across restarts
      * @hidden
      */
     record Forgotten(String run, String nonce, String generation, long max, boolean durable) implements Reply {}
@@ -103,8 +107,9 @@ public sealed interface Reply {
     record NoVote(String reason) implements Reply {
 
         /**
-         * The reply of a node that is in quarantine after losing its data, but has stored a renewal or a roster entry
-         * anyway. For a renewal, it counts as a vote only if the node's previous vote for that lease is still valid.
+         * The reply of a node that is in quarantine after losing its data, but has stored a lease renewal or an entry
+         * of a presence list ({@link Roster}) anyway. For a renewal, this reply counts as a vote only if the node's
+         * previous vote for that lease is still valid.
          */
         public static final NoVote STORED =
                 new NoVote("it is in quarantine, and only extends a vote that is still valid");

@@ -47,13 +47,16 @@ public sealed interface Request {
     }
 
     /**
-     * Acquires the lock on this node if the lock is free or reserved for the waiter, or if the sender has seen the
-     * current record unchanged for that record's whole lease. The node assigns a new fencing token to the attempt.
+     * Acquires the lock on this node if the lock is free, is reserved for {@code waiter}, or has an expired lease. A
+     * lease has expired if the sender has seen the lock's record unchanged for that record's whole lease duration. The
+     * node assigns a new fencing token to the attempt.
      *
      * @param operation the request's sequence number within the attempt
-     * @param keepMillis the TTL of the lock's entry; 0 for none
-     * @param hint the proposed fencing token. If the node's token for the lock is not smaller, the node assigns its own
-     *     token plus one
+     * @param keepMillis the TTL of the lock's entry in Redis; 0 for no expiry
+     * @param witness the record that the sender has seen unchanged, and for how long
+     * @param waiter the sender's id in the lock's queue; empty if it does not wait
+     * @param hint the proposed fencing token. The node assigns the greater of this value and its own token for the lock
+     *     plus one
      * @hidden
      */
     record Acquire(
@@ -159,8 +162,9 @@ public sealed interface Request {
     record Withdraw(String lock, String waiter) implements OnLock {}
 
     /**
-     * Writes an entry into a roster, and reads the roster. The entry replaces all entries with the same first word. If
-     * the entry is new, the node notifies subscribers.
+     * Writes an entry into a {@link Roster}, a presence list in which processes register with a TTL, and reads the
+     * whole list. An entry's first word is its key: the entry replaces all entries with the same first word. If the
+     * entry is new, the node notifies subscribers.
      *
      * @param lock the roster's name
      * @param entry at least two words; empty to read only
