@@ -57,7 +57,10 @@ record ElectionEventLogger(Election election, BooleanSupplier isCpuStarved) impl
         }
     }
 
-    /** This pod's slot among the lock's holders; 0 if the lock has one holder, or this pod does not hold it. */
+    /**
+     * The zero-based index of the slot that this pod holds. A lock has one slot for each holder that it allows at a
+     * time. Also 0 if this pod does not hold the lock.
+     */
     private int slot() {
         return election.leadership() instanceof Leadership.Leading leading ? leading.slot() : 0;
     }

@@ -10,8 +10,11 @@ import java.time.Instant;
 import java.util.stream.Stream;
 
 /**
- * Detects {@code autoRenew} keys whose caller died in a container restart. It releases a key if all containers have
- * restarted since the key's last use, and otherwise only counts it for a metric. Thread-safe, and never blocks.
+ * Detects Mutex keys that the sidecar keeps renewing ({@code autoRenew}) although the process that acquired them may
+ * have died in a container restart. Thread-safe, and never blocks.
+ *
+ * <p>Such a key is released if all containers have restarted since its last use. If only some have, its holder may
+ * still be alive, so the key is only counted for a metric.
  */
 final class OrphanedKeys {
     /**

@@ -42,9 +42,9 @@ final class Priority {
     private final Runnable onPodConditionFlagsChanged;
 
     /**
-     * Whether the pod may lower its priority, or hand the lock over, when its application crashes or does not request
-     * the lock. False with the start policy {@code WhenHeld}: such an application need not poll the lock, so it would
-     * keep working after a hand-over.
+     * Whether the pod may lower its election priority, or hand the lock over, when its application crashes or does not
+     * request the lock. False with the start policy {@code WhenHeld}, under which the application starts once the pod
+     * holds the lock. Such an application need not poll the lock, so it would keep working after a hand-over.
      */
     private final boolean canApplicationLowerPriority;
 
@@ -137,9 +137,10 @@ final class Priority {
     }
 
     /**
-     * The highest priority that this pod can have while Kubernetes cannot reach it, and so sends it no Service traffic.
-     * That is {@code FAILING} if the lock depends on pod readiness, because it routes traffic to its holder
-     * ({@code exposure}). Otherwise the pod can still work, and the result is the higher priority {@code DEGRADED}.
+     * The highest priority that this pod can have while Kubernetes cannot reach it. Such a pod gets no Service traffic.
+     * So the result is {@code FAILING} if the lock routes traffic to its holder ({@code exposure}), which the setting
+     * {@link IdleUntil#Ready} indicates. Otherwise the pod can still work, and the result is the higher priority
+     * {@code DEGRADED}.
      */
     private Standing maxPriorityWhileUnreachable() {
         return isIdlePriorityEndedBy(IdleUntil.Ready) ? Standing.FAILING : Standing.DEGRADED;
@@ -154,8 +155,9 @@ final class Priority {
     }
 
     /**
-     * Whether this pod counts as idle because it has never been ready. Always false under holdfast-run, because a
-     * standby runs no program there, so its readiness says nothing.
+     * Whether this pod has the low election priority {@code IDLE} because its containers have never been ready. Always
+     * false if the wrapper holdfast-run supervises the application. The wrapper starts the application only while the
+     * pod holds the lock, so the readiness of a standby pod says nothing.
      */
     synchronized boolean hasIdlePriorityBecausePodWasNeverReady() {
         return isIdlePriorityEndedBy(IdleUntil.Ready) && wasNeverReady && !election.isSupervised();
@@ -242,9 +244,11 @@ final class Priority {
     }
 
     /**
-     * Hands over to the waiting pod that the check has found, if any. The hand-over names that pod as the successor.
-     * Priority alone might select the wrong pod, because older sidecar versions report the highest priority even if
-     * their application has never requested the lock.
+     * Hands the lock over to {@code waiter}, a pod whose application is requesting the lock, if this pod's application
+     * has still never requested it. Then schedules the next check.
+     *
+     * <p>The hand-over names that pod as the successor, because priority alone might select the wrong pod. Older
+     * sidecar versions report the highest priority even if their application has never requested the lock.
      */
     private synchronized void onCheckForWaitingPodResult(Optional<String> waiter) {
         waiter.ifPresent(successor -> currentTermIfAppNeverRequestedLock()

@@ -102,9 +102,9 @@ final class ServedLeader implements ServedLock {
     @Override
     public synchronized void applyConfigChange(LockConfig before, LockConfig updated) {
         config = updated;
-        // Pausing the lock only stops this pod from campaigning. If this pod holds the lock, the operator requests the
-        // hand-over separately. That request names the pause marker in Redis as the successor, so that the released
-        // lock does not just pass to another pod.
+        // Suspending (pausing) the election only stops this pod from campaigning; it does not release a held lock. The
+        // operator requests that hand-over separately. Its request names a placeholder as the successor, which stands
+        // for the pause in Redis, so that the released lock does not just pass to another pod.
         election.suspend(updated.suspend());
         preferenceRank.setPreferredLabels(updated.preferredLabels());
         priority.setEventThatEndsIdlePriority(updated.idleUntil());
@@ -173,8 +173,9 @@ final class ServedLeader implements ServedLock {
                 .addKeyValue("successor", successor)
                 .log("hand-over requested");
         if (request.successor().equals(PodContract.SUSPENDING_SUCCESSOR)) {
-            // The lock is being paused, so the Redis nodes will soon refuse renewals. Stop extending the validity now,
-            // because the new settings may arrive long after this request.
+            // This placeholder successor means that the lock is being paused, so the Redis nodes will soon refuse
+            // renewals. A worker normally gets extra time with the lock to finish during a hand-over. Disable that now,
+            // because the configuration that announces the pause may arrive long after this request.
             election.term()
                     .filter(term -> term.fencingToken() == request.token())
                     .ifPresent(ActiveTerm::stopProlonging);
@@ -183,7 +184,8 @@ final class ServedLeader implements ServedLock {
     }
 
     /**
-     * Makes the request's successor the preferred next holder whenever this term ends, without starting a hand-over.
+     * Gives the pod that the request names the first chance at the lock when this pod's term ends, for any reason. It
+     * does not start a hand-over. Does nothing unless this pod leads with the request's fencing token.
      */
     void setPreferredSuccessor(ResignRequest request) {
         election.nameSuccessor(request.token(), qualifySuccessorWithCluster(request));

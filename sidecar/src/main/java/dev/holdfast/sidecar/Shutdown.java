@@ -96,9 +96,11 @@ record Shutdown(
     }
 
     /**
-     * Asks the API server whether only the sidecar container is being replaced. If there is no response in time, it
-     * waits a few more seconds, because a CPU-starved process can be that slow. It skips the extra wait if a request
-     * has failed, or if no leases are saved for the next process.
+     * Asks the API server whether only the sidecar container is being replaced. Returns false if no response arrives.
+     *
+     * <p>After {@link #API_SERVER_TIMEOUT}, this method waits a few more seconds, because a CPU-starved sidecar can be
+     * that slow. It skips the extra wait if an API server request has failed meanwhile, or if no leases are saved for
+     * the next sidecar process.
      */
     private boolean isOnlySidecarReplaced(PodConditions pod, boolean hasRequestedRestart, Tick sigtermAt) {
         long failures = pod.failedRequestCount();
@@ -194,8 +196,9 @@ record Shutdown(
     }
 
     /**
-     * Whether the application was guaranteed a lock or shard beyond the time at which the kubelet is expected to report
-     * the pod as terminated. Always false while this pod holds keys of a Mutex lock.
+     * Whether a response has guaranteed the application a lock or shard beyond the end of this pod, which is when the
+     * kubelet is expected to report the pod as terminated. If so, shutdown may exit without waiting for the guarantee
+     * to end; see {@link #serveLastRequests}. Always false while this pod holds keys of a Mutex lock.
      */
     private boolean doesGrantedLockValidityOutlastPod() {
         Duration reported = podTermination.servingTimeAfterSigterm().plus(DELAY_UNTIL_KUBELET_REPORTS_POD_TERMINATED);
@@ -234,10 +237,12 @@ record Shutdown(
     }
 
     /**
-     * How long to delay the release after the application has exited without resigning: the remaining validity or
-     * {@code lockDelay}, whichever is shorter. A database query that the application sent may still be running, and
-     * rely on the lock. Waiting for the whole {@code lockDelay}, as after a crashed holder, could stop the work for
-     * minutes in each rollout.
+     * How long to delay the release of a lock whose application has exited without resigning. A database query that the
+     * application sent may still be running, and rely on the lock.
+     *
+     * <p>The delay is the time for which the lock is still guaranteed to the application, but at most
+     * {@code lockDelay}, the wait after a crashed holder. Always waiting for the whole {@code lockDelay} could stop the
+     * work for minutes in each rollout.
      */
     private static Duration releaseDelayAfterApplicationExit(Election election) {
         return Collections.min(

@@ -435,8 +435,9 @@ public final class SidecarMain {
     private void onApplicationKillDeadlineKnown(Duration timeUntilKill) {
         enginesByNodeSetUid.values().forEach(nodes -> nodes.promiseNoMoreThan(timeUntilKill));
         locks.all().forEach(ServedLock::stopAcquiring);
-        // Schedule the release only if the application polls, and so stops when its validity ends. Any other
-        // application keeps its locks until the sidecar gets SIGTERM, the only proof that the kubelet is killing it.
+        // Schedule the release only if the application polls, because it then stops working when the time that its last
+        // poll guaranteed is over. Any other application may work until it is killed. It keeps its locks until the
+        // sidecar gets SIGTERM, which is the only proof that the kubelet is killing it.
         if (!startPolicy.mayApplicationWorkWithoutPolling()) {
             enginesByNodeSetUid.values().forEach(nodes -> nodes.expireAfter(timeUntilKill));
             environment.after(timeUntilKill.toNanos(), () -> {

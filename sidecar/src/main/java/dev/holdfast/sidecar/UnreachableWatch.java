@@ -28,9 +28,9 @@ final class UnreachableWatch {
     private static final Logger log = LoggerFactory.getLogger("kubernetes");
 
     /**
-     * The interval at which a pod that the operator has marked as unreachable rereads that mark from Redis, and offers
-     * its locks to other pods. The first offer waits one interval too. A pod that was merely in the retry backoff of
-     * its status patches can reach the API server again in that time.
+     * The interval at which this pod, while the operator reports it as unreachable, rereads that report from Redis and
+     * offers its locks to other pods. The first offer also waits one interval. That gives the pod time to reach the API
+     * server again, in case it was only waiting to retry a failed status patch.
      */
     private static final long POLL_INTERVAL_NANOS = Duration.ofSeconds(1).toNanos();
 
@@ -71,9 +71,9 @@ final class UnreachableWatch {
     }
 
     /**
-     * Reads from Redis the names of the locks for which this pod is marked as unreachable. The result is empty without
-     * a quorum. The callback runs on a timer thread, because it is synchronized and the engine's threads must not
-     * block.
+     * Reads from Redis the names of the locks for which the operator reports this pod as unreachable. Without a quorum,
+     * {@code onRead} gets an empty {@code Optional}. It runs on a timer thread, because it calls synchronized methods,
+     * which must not block the lock engine's threads.
      */
     private void readLocksForWhichPodIsMarkedUnreachable(Consumer<Optional<Set<String>>> onRead) {
         unreachableMarksInRedis.enlist(
