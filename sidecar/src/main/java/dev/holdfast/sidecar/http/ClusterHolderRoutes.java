@@ -114,9 +114,9 @@ final class ClusterHolderRoutes {
         if (found instanceof Inspection.HeldBy(var holder) && !holder.pod().equals(election.holder())) {
             return Optional.of(holder);
         }
-        // A lock with several holders has several slots, but the inspection reads only the first. For the others, use
-        // the holder that the election last saw in any slot. That is recent enough, because the inspection has just
-        // reached a quorum.
+        // A lock that allows several holders has one slot for each, but the read from Redis covered only the first
+        // slot. Fall back to the holder that the election last saw in any slot. That cached value is recent enough,
+        // because the read has just shown that this pod can reach a quorum.
         return election.holders() > 1 && election.leadership() instanceof Leadership.Following(var ofAnySlot)
                 ? ofAnySlot.filter(holder -> !holder.pod().equals(election.holder()))
                 : Optional.empty();

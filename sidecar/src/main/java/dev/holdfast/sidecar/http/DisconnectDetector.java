@@ -23,7 +23,10 @@ final class DisconnectDetector extends ChannelDuplexHandler {
         this.channel = channel;
     }
 
-    /** Installs a detector on the connection of a call that lasts until the connection closes. */
+    /**
+     * Installs a detector on the call's connection. Use it only for a call that lasts until its connection closes, such
+     * as a worker's event stream.
+     */
     static DisconnectDetector install(Call call) {
         DisconnectDetector watch = new DisconnectDetector(
                 (DuplexChannel) NettyChannels.of(call.request().connection()));

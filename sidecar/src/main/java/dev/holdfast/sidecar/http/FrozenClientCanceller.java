@@ -11,9 +11,12 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 
 /**
- * Cancels the waiting acquire requests of a client process that has let a key expire. That process is probably frozen,
- * so each key that it still acquired would stay blocked for a whole lease. A process in another container may have the
- * same pid. Cancelling its requests does no harm, because a live client retries. Thread-safe.
+ * Cancels the waiting acquire requests of a client process that has failed to renew a Mutex key in time. That process
+ * is probably frozen. If its waiting requests succeeded, each of their keys would stay locked and unused for a whole
+ * lease duration. Thread-safe.
+ *
+ * <p>Processes are identified by pid, so a healthy process with the same pid in another container may have its requests
+ * cancelled too. That does no harm, because a live client retries.
  */
 final class FrozenClientCanceller {
 
@@ -41,7 +44,8 @@ final class FrozenClientCanceller {
         request.whenComplete((outcome, _) -> {
             waiters.remove(waiter);
             if (outcome instanceof Outcome.Acquired(var lease)) {
-                // This callback runs before the key is released, so the process's next request cannot acquire it first.
+                // If the client lets this lease expire, cancel its other waiting requests. The callback runs before the
+                // key is released in Redis, so none of those requests can acquire the key first.
                 lease.whenEnded().thenRun(() -> {
                     if (lease.endReason().equals(Optional.of(EndReason.EXPIRED))) {
                         cancelRequestsOfProcess(pid);

@@ -74,8 +74,9 @@ public final class HealthServer {
     }
 
     /**
-     * Lets the guard decide whether the application may start and keep running, and serves the application's liveness
-     * probe from it. Call it before {@link #listen}.
+     * Enables {@code holdfast.dev/on-lost: Stop}, under which the kubelet stops the application when its pod loses a
+     * lock. The guard then decides whether the application may start, and whether its liveness probe, which this server
+     * serves, passes. Call it before {@link #listen}.
      */
     public HealthServer withStopOnLossGuard(StopOnLossGuard guard) {
         stopOnLossGuard = Optional.of(guard);

@@ -57,9 +57,9 @@ record LeaderLock(
     }
 
     /**
-     * Whether a request without a worker id is told that this pod holds the lock. Normally that is so whenever this pod
-     * leads. During a hand-over, it is so only while such a request is still granted validity, and not while the
-     * hand-over merely waits for a worker to finish.
+     * Whether a request without a worker id is told that this pod holds the lock. Outside a hand-over, this is true
+     * whenever this pod leads. During a hand-over, it is true only while the lock can still be guaranteed to such a
+     * request for some time. The extra time that a worker gets to finish its work does not count.
      */
     boolean isHeldForRequestWithoutWorkerId() {
         return election.leadership() instanceof Leadership.Leading leading

@@ -146,9 +146,10 @@ final class LeaderRoutes {
                     lock::isHeldForRequestWithoutWorkerId,
                     timeout.orElse(DEFAULT_WAIT_TIMEOUT),
                     () -> {
-                        // Measure the wait before computing the validity. The client adds both to its request time to
-                        // get its deadline. In the opposite order, a process pause between the two steps would make
-                        // that deadline too late.
+                        // Measure the wait before computing the validity. The client computes its deadline as the time
+                        // of its request + waitedMs + validForMs. If the validity were computed first, a process pause
+                        // between the two steps would count in both values, and the client would rely on the lock for
+                        // too long.
                         long waitedNanos = election.now().leastSince(requestedAt);
                         call.respond(
                                 200, LockState.renderAndGrantValidity(lock).put("waitedMs", waitedNanos / 1_000_000));
@@ -234,8 +235,9 @@ final class LeaderRoutes {
     private static void handleEvents(Call call, LeaderLock lock) {
         RequestParams.parseQuery(call);
         if (call.workerHeaders().isPresent()) {
-            // Register a no-op listener, which signals that the application watches the lock. In a pod that runs only
-            // while it holds the lock (WhenHeld), a requested hand-over waits for that signal.
+            // Register a listener that does nothing, so that this stream counts as watching the lock. With the start
+            // policy WhenHeld, a hand-over that the operator requests may be delayed until the application watches the
+            // lock, and so would notice losing it.
             lock.eventDispatcher().listen(call, () -> {});
             lock.workers()
                     .serveDedicatedWorkerEventStream(

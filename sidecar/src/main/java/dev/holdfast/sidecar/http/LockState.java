@@ -38,8 +38,9 @@ final class LockState {
     /**
      * Renders a Leader lock with the given leadership state.
      *
-     * @param leadership the state to render. If the application will rely on the validity, get it from {@link Election#promise},
-     *     which makes a hand-over wait. Otherwise get it from {@link Election#leadership}
+     * @param leadership the state to render. If the application will rely on the response's {@code validForMs}, get the
+     *     state from {@link Election#promise}, which guarantees that no other pod takes over during that time. For
+     *     display only, get it from {@link Election#leadership}
      */
     static JsonObject render(Election election, Leadership leadership) {
         JsonObject json = new JsonObject().put("lock", election.lock()).put("mode", "Leader");

@@ -209,8 +209,11 @@ final class LockWorkers implements WorkerHost {
     }
 
     /**
-     * Ends the calling worker's assignment to the term with this fencing token. Returns false if the term is not
-     * assigned to that worker, and true for a request without a worker id.
+     * Records that a resigning worker has stopped working under the term with this fencing token.
+     *
+     * @param worker the worker id; empty if the request has none
+     * @return whether the resignation may proceed. False if the term is not assigned to that worker, and always true
+     *     for a request without a worker id
      */
     boolean endAssignmentOfResigningWorker(Optional<String> worker, Election election, long token) {
         return worker.map(id -> workerCoordinator.resign(id, findTerm(election, token)))
@@ -286,9 +289,9 @@ final class LockWorkers implements WorkerHost {
     }
 
     /**
-     * Closes a worker's dedicated event stream from the sidecar's side, after the worker has moved to the stream of its
-     * process. The worker cannot close that stream itself, because a close by the worker signals that its work has
-     * ended.
+     * Closes a worker's dedicated event stream, after the worker has switched to the stream that all workers of its
+     * process share. The sidecar must do the closing, because it interprets a close by the worker as the end of that
+     * worker's work.
      */
     void closeDedicatedWorkerEventStream(String worker) {
         if (workerIdsByStream.containsValue(worker)) {
@@ -391,8 +394,8 @@ final class LockWorkers implements WorkerHost {
         if (!report.areAllWorkersGone()) {
             checksForStandbyPodWhileCpuStarved = 0;
         } else if (shards.isPresent() && !hasPodResignedFromShardsLock()) {
-            // No worker is left to process shards, so leave the pods that share them now. Otherwise this pod would keep
-            // getting shards for 10 s after the application's last poll.
+            // No worker is left to process shards, so remove this pod now from the list of pods that share them.
+            // Otherwise this pod would keep getting shards for at least 10 s after the application's last poll.
             leaveShardRosterFor(Duration.ZERO);
         }
         onReport.accept(report);

@@ -277,8 +277,9 @@ final class MutexRoutes {
     }
 
     private static void respondWithLease(Call call, int status, Grant lease, Mutex mutex, Tick requestedAt) {
-        // Measure the wait before computing the validity. The client adds both to its request time to get its deadline.
-        // In the opposite order, a process pause between the two steps would make that deadline too late.
+        // Measure the wait before computing the validity. The client computes its deadline as the time of its request +
+        // waitedMs + validForMs. If the validity were computed first, a process pause between the two steps would count
+        // in both values, and the client would rely on the lock for too long.
         long waitedNanos = mutex.now().leastSince(requestedAt);
         Duration validFor = lease.grantValidity();
         if (!validFor.isPositive()) {

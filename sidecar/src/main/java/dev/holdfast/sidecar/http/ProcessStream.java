@@ -63,8 +63,9 @@ final class ProcessStream implements EventStream.Source {
             }
             Consumer<DisconnectCause> disconnect =
                     lock.workers().connectViaProcessStream(worker, () -> requestPoll(name));
-            // Register a no-op listener, which signals that the application watches the lock. In a pod that runs only
-            // while it holds the lock (WhenHeld), a requested hand-over waits for that signal.
+            // Register a listener that does nothing, so that this stream counts as watching the lock. With the start
+            // policy WhenHeld, a hand-over that the operator requests may be delayed until the application watches the
+            // lock, and so would notice losing it.
             Runnable stopListening = lock.eventDispatcher().listenUntilStopped(call, () -> {});
             workersByLock.put(name, new AttachedWorker(worker, disconnect.andThen(_ -> stopListening.run())));
         }

@@ -59,8 +59,8 @@ final class ShardEventDispatcher {
     }
 
     /**
-     * Whether a shard's hand-over has begun because the sidecar is shutting down. The election's own state does not
-     * show the shutdown until the shard has been released.
+     * Whether the sidecar is shutting down, as shown by any shard's hand-over having begun for that reason. It is
+     * tracked here because a shard's election reports the state {@code Stopping} only after the shard's release.
      */
     boolean isStopping() {
         return isStopping;

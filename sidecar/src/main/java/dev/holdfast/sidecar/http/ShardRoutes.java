@@ -134,8 +134,9 @@ final class ShardRoutes {
         if (isWholePod) {
             lock.shards().handOver(standDown);
         }
-        // Respond only after each election has started its hand-over. Otherwise this response would extend the shard's
-        // validity by up to a whole lease, and delay its hand-over.
+        // Respond only after each shard's election has started its hand-over. The response guarantees the application
+        // more time with each shard that is not being handed over yet. That could delay the shard's hand-over by up to
+        // a whole lease duration.
         CompletableFuture<?>[] begun = lock.shards().elections().stream()
                 .filter(election -> isWholePod || lock.workers().mayCallerStartHandOver(call, election))
                 .map(election -> election.handOver(Optional.of(Duration.ZERO)))

@@ -30,8 +30,9 @@ final class ShardState {
     private static final Duration ROSTER_JOIN_TIMEOUT = Duration.ofSeconds(5);
 
     /**
-     * The poll interval of a worker after this pod has resigned. It is short, because only a poll makes the pod
-     * eligible for shards again, and no event tells the worker when the pod may rejoin.
+     * The poll interval of a worker that wants shards while its pod, having resigned from the Shards lock, must wait
+     * before it rejoins. The pod rejoins only at a poll, and no event tells the worker when the wait is over. So the
+     * interval is short.
      */
     private static final Duration POLL_INTERVAL_AFTER_RESIGNING = Duration.ofMillis(500);
 

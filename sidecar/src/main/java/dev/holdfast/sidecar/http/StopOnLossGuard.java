@@ -98,8 +98,10 @@ public final class StopOnLossGuard {
     }
 
     /**
-     * Guarantees containers that are about to start that the locks stay held, and returns whether that succeeded. It
-     * asks for twice {@code containerStopTimeout}, because some time passes before their first liveness probe.
+     * Guarantees that no other pod gets the locks while the containers start, and returns whether that succeeded. The
+     * guarantee lasts up to twice {@code containerStopTimeout}, the time that the kubelet needs to stop the containers.
+     * The time is doubled because only liveness probes extend the guarantee, and the first one comes some time after
+     * the start.
      */
     synchronized boolean tryGrantValidityForContainerStart() {
         return tryGrantValidity(containerStopTimeout.multipliedBy(2)).isEmpty();
@@ -136,8 +138,9 @@ public final class StopOnLossGuard {
     }
 
     /**
-     * Grants validity on all locks, or returns why that is impossible. It checks all locks first, so that a failing
-     * probe grants nothing and does not delay the hand-over of the other locks.
+     * Guarantees that no other pod gets any of the locks for up to {@code validity}, or returns why the probe must
+     * fail. A guarantee delays the lock's hand-over. So all locks are checked first, and a probe that fails for one
+     * lock does not delay the hand-over of the others.
      */
     private Optional<FailedProbe> tryGrantValidity(Duration validity) {
         return findProbeFailure(Election::leadership)

@@ -35,8 +35,9 @@ final class UnreadResponseDetector extends ChannelDuplexHandler {
     private static final long MAX_TCP_RESET_CHECK_DELAY_MILLIS = 2560;
 
     /**
-     * How long the sidecar waits for the client to disconnect first, if the request had {@code Connection: close}.
-     * After that, the sidecar half-closes the connection. From then on, it can detect a TCP reset only if the client
+     * How long the sidecar waits for the client to close the connection after the response, before it half-closes the
+     * connection itself. It applies to a request with {@code Connection: close}. Waiting helps to detect the TCP reset
+     * that indicates an unread response. After its own half-close, the sidecar sees that reset only if the client
      * closes both directions at once.
      */
     private static final long CLIENT_CLOSE_WAIT_MILLIS = 20;
