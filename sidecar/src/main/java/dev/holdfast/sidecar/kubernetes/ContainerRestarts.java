@@ -45,10 +45,13 @@ public record ContainerRestarts(List<PreviousRun> previousRuns) {
     }
 
     /**
-     * Whether every container has restarted since {@code time}, and at least one container's previous run was in
-     * progress at that time. Callers pass the time of a Mutex key's last use, to learn whether the key's holder has
-     * died. The second condition protects a key that an init container acquired for the application, before those runs
-     * began.
+     * Whether the process that used a Mutex key at {@code time} must have died since. That requires both of these:
+     *
+     * <ul>
+     *   <li>Every container has restarted since {@code time}.
+     *   <li>At least one container's previous run was in progress at {@code time}. Otherwise an init container may have
+     *       acquired the key for the application before those runs began, and the key must be kept.
+     * </ul>
      */
     public boolean haveAllRestartedSince(Instant time) {
         return previousRuns.stream().allMatch(run -> run.hasRestartedSince(time))

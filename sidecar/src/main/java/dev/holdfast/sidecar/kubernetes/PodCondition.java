@@ -58,8 +58,8 @@ record PodCondition(
             // endpoints immediately. The election releases the lock only when the validity that the application was
             // given has expired.
             case Leadership.Leading _ -> ineligibleCandidateReport(election).handingOver();
-            // Report a suspended lock before any other cause, because the operator must be able to see when this pod
-            // has noticed the end of the suspension.
+            // While the lock is suspended (paused), report that instead of any other state, even a lost quorum. The
+            // operator reads this reason to find the pods that have not yet noticed that the lock was resumed.
             case Leadership.Following _, Leadership.NoQuorum _, Leadership.Starting _
             when election.isSuspended() -> CandidateReport.suspended();
             case Leadership.Following(var holder)

@@ -69,9 +69,10 @@ public final class PodConditions implements OwnPod {
     static final Duration RESYNC_INTERVAL = Duration.ofSeconds(30);
 
     /**
-     * How long no container may be running before the application counts as down. A normal restart stops a container
-     * briefly too, so two consecutive periodic reads of the pod must show it. With a container in
-     * {@code CrashLoopBackOff}, the application counts as down immediately.
+     * How long all containers must stay stopped before the application counts as down. A normal restart also stops a
+     * container briefly. So this is slightly less than {@link #RESYNC_INTERVAL}, which means that two consecutive
+     * periodic reads of the pod must show the containers as stopped. With a container in {@code CrashLoopBackOff}, the
+     * application counts as down immediately.
      */
     private static final Duration MIN_STOPPED_TIME_TO_COUNT_APP_AS_DOWN = RESYNC_INTERVAL.minusSeconds(5);
 
@@ -195,9 +196,9 @@ public final class PodConditions implements OwnPod {
         }
         flags.addAll(priorityFlags);
         if (election.isInLongBackoff()) {
-            // This pod has resigned, and stays out of the election for more than a second. Drop the ASKING flag
-            // meanwhile. Otherwise the operator would report the problem that the application wants the lock and does
-            // not get it.
+            // This pod has resigned, and stays out of the election for more than another second. Meanwhile, omit the
+            // ASKING flag, which says that the application wants the lock. Otherwise the operator would report it as a
+            // problem that the application does not get the lock.
             flags.remove(Flag.ASKING);
         }
         return flags;

@@ -53,8 +53,8 @@ public record PodView(
     private static final long MIN_GRACE_PERIOD_SECONDS = 2;
 
     /**
-     * How the sidecar can still stop the kubelet from creating the application's containers, after the kubelet's first
-     * attempt has failed.
+     * The mechanism, if any, by which the sidecar can keep the kubelet from retrying a failed creation of the
+     * application's containers. A pod whose containers may run only with the lock needs it to give up the lock safely.
      */
     public enum ContainerCreationGate {
         /**
