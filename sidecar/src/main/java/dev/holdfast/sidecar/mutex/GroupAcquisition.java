@@ -122,9 +122,10 @@ final class GroupAcquisition {
     }
 
     /**
-     * Starts watching the holders of all keys that sort after the refused key. If a crashed process holds several of
-     * them, the request then waits for all their leases to expire concurrently, instead of for one lease duration per
-     * key.
+     * Starts watching in Redis the holders of the keys that this request will acquire after {@code refused}, the key
+     * that it is waiting for. A crashed holder's lease is timed from when this process first sees it. So if a crashed
+     * process holds several of the keys, watching them now makes their leases run out concurrently. Otherwise the
+     * request would wait one lease duration per key.
      */
     private void watchHoldersOfKeysAfter(KeyAcquisition refused) {
         if (!isWatchingHoldersOfRemainingKeys) {
@@ -170,9 +171,11 @@ final class GroupAcquisition {
     }
 
     /**
-     * Stops waiting, and releases the keys acquired so far. If a key's previous holder crashed and its
-     * {@code lockDelay} has not passed yet, the next holder must still wait for the rest of that delay. The release
-     * preserves the delay because this request's application never learned that it held the keys.
+     * Stops waiting, and releases the keys acquired so far.
+     *
+     * <p>The application never learned that it held these keys, so each is released as unused. Such a release keeps a
+     * pending {@code lockDelay}: if the key's previous holder crashed, the next holder must still wait for the rest of
+     * that delay.
      */
     private void abort() {
         if (isFinished) {

@@ -372,10 +372,11 @@ public final class KeyLease implements Grant {
     }
 
     /**
-     * After a sidecar restart, schedules the hand-over of a key whose caller may never have received the acquire
-     * response. The hand-over happens only if the caller sends no request within one lease duration. A caller that does
-     * use the key must send one by then, because no response guarantees the key for longer. Without this timer, a key
-     * that nobody knows about would be renewed forever.
+     * After a sidecar restart, schedules the release of a key whose caller may never have received the acquire
+     * response. Without this timer, a key that nobody knows about would be renewed forever.
+     *
+     * <p>The key is kept if the caller sends a request for it within one lease duration. A caller that really uses the
+     * key must do so, because no response guarantees the key for longer.
      */
     private synchronized void scheduleHandOverIfCallerSendsNoRequest() {
         if (!isAcknowledgedByCaller && endReason == null) {
@@ -409,8 +410,8 @@ public final class KeyLease implements Grant {
 
     /** Stops extending the validity, and releases the key when the validity granted so far has ended. */
     void handOver(EndReason reason) {
-        // This call may be delayed. If the application's deadline has passed by now, the lease ends as expired or lost,
-        // as if the application had crashed.
+        // If the key is already no longer valid, for example because this call was delayed, ignore the given reason.
+        // The lease then ends as expired or lost, as if the application had crashed.
         EndReason actualReason = validFor().isPositive() ? reason : expiryReason();
         synchronized (this) {
             handOverReason = Optional.of(actualReason);
@@ -461,9 +462,10 @@ public final class KeyLease implements Grant {
             held = validFor().isPositive();
             boolean late = !held && (reason == EndReason.RELEASED || reason == EndReason.STOPPED);
             actualReason = late ? expiryReason() : reason;
-            // Remove the lease from the saved state, so that the next sidecar process cannot resume a key whose end was
-            // reported. The exception is a key that stays locked after its release (keepFor). The engine replaces that
-            // saved lease with the time for which the key stays locked, which must survive a restart.
+            // Remove the lease from the saved state, so that the next sidecar process cannot resume a key that the
+            // application was told has ended. Skip this if the key stays locked after its release (keepFor). In that
+            // case, the engine overwrites the saved lease with how long the key stays locked, which must survive a
+            // restart.
             if (!keepsKeyLocked) {
                 lease.stopSaving();
             }
