@@ -41,9 +41,9 @@ public final class PodTerminationWatch {
     private static final Duration MAX_KILL_DELAY_AFTER_PRE_STOP_OVERRUN = Duration.ofMillis(2500);
 
     /**
-     * How long after the pod's grace period a lock may stay valid if the application's {@code preStop} hook may run
-     * past that period. This is slightly less than the time until the kubelet kills the containers, so that the sidecar
-     * can still release its locks.
+     * How long a lock may stay valid beyond the pod's termination grace period, if the application's {@code preStop}
+     * hook may outlast that period. The kubelet then kills all containers about two seconds late. This value is
+     * slightly shorter, so that the sidecar can release its locks before it is killed too.
      */
     private static final Duration EXTRA_LOCK_VALIDITY_IF_PRE_STOP_MAY_OVERRUN = Duration.ofMillis(1700);
 
@@ -227,9 +227,12 @@ public final class PodTerminationWatch {
     }
 
     /**
-     * The time from now until the locks may be released. That is when the application must be dead, according to
-     * {@link #maxRuntimeAfterSigterm}. For an application that polls, it is no later than the kill deadline at which
-     * the leases in Redis were set to expire.
+     * The time from now until the locks may be released, because the application can no longer be working. That is
+     * {@link #maxRuntimeAfterSigterm} after the sidecar's SIGTERM.
+     *
+     * <p>An application that polls the sidecar is guaranteed no lock beyond the time at which the kubelet is due to
+     * kill it, and its leases in Redis expire then. So for such an application, that time is used if it is known and
+     * earlier.
      */
     public synchronized Duration timeUntilRelease(Tick sigtermAt, boolean worksWithoutPolling) {
         Duration left = maxRuntimeAfterSigterm(worksWithoutPolling)

@@ -29,9 +29,11 @@ public sealed interface StartPolicy permits StartAlways, StartWhenHeld {
     }
 
     /**
-     * Whether the health port is bound before the configuration is read, so that an early call of the {@code preStop}
-     * hook is not refused. False with the start policy {@code WhenHeld}: there the application cannot exit before the
-     * first sidecar has started, and an early bind would make probes hang while a sidecar restarts.
+     * Whether the health port is bound before the configuration is read. That keeps the kubelet's call of the
+     * {@code preStop} hook from being refused if the application exits before the sidecar has started.
+     *
+     * <p>False with the start policy {@code WhenHeld}, whose application starts only after the sidecar and so cannot
+     * exit that early. There, an early bind would only make probes hang while the sidecar restarts.
      */
     static boolean opensHealthPortEarly(Map<String, String> variables) {
         return !Start.WhenHeld.name().equals(variables.get(SidecarVariables.START));

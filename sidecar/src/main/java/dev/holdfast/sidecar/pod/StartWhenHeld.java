@@ -17,14 +17,14 @@ import java.util.function.Consumer;
 import java.util.function.Supplier;
 
 /**
- * The start policy under which the application starts only when its pod holds all Leader locks. The application may
- * never poll, and Kubernetes restarts its containers without repeating the sidecar's startup probe. So the pod keeps
- * its locks for as long as a container may run.
+ * The start policy under which the application starts only when its pod holds all Leader locks. The pod then keeps its
+ * locks for as long as a container may run. That is necessary because the application might not poll the sidecar at
+ * all, and Kubernetes restarts a container without repeating the startup probe that checks the locks.
  *
- * @param stopsContainersOnLockLoss whether the pod has {@code holdfast.dev/on-lost: Stop}, so that the kubelet stops its containers
- *     after a hand-over
- * @param wasApplicationStartBlockedAtSidecarLaunch whether {@code holdfast.dev/may-start} was empty when the kubelet created this sidecar's
- *     container
+ * @param stopsContainersOnLockLoss whether the pod has {@code holdfast.dev/on-lost: Stop}, so that the kubelet stops
+ *     its containers after a hand-over
+ * @param wasApplicationStartBlockedAtSidecarLaunch whether the annotation {@code holdfast.dev/may-start} was empty when
+ *     the kubelet created this sidecar's container. An empty value blocks the creation of the application's containers
  */
 record StartWhenHeld(boolean stopsContainersOnLockLoss, boolean wasApplicationStartBlockedAtSidecarLaunch)
         implements StartPolicy {

@@ -188,7 +188,9 @@ final class UnstartedHolderWatch implements PodWatch {
                         || view.sidecarRestartCount() > sidecarRestartCountWhenRestartWasRequested.getAsInt())) {
             handOverOrAllowStartAfterRequestedRestart(view.creationGate());
         } else if (wasApplicationContainerCreated) {
-            // The marker file may stay, because a later process will also see that a container was created.
+            // An application container has been created after all, so withdraw any request for a sidecar restart. The
+            // file that records the request need not be deleted, because a later sidecar process will also see that a
+            // container was created.
             if (isFailingLivenessProbe) {
                 isFailingLivenessProbe = false;
                 environment.after(MAX_SIGTERM_DELAY_AFTER_RESTART_REQUEST.toNanos(), () -> hasRequestedRestart = false);
