@@ -96,8 +96,9 @@ public final class SavedState {
     }
 
     /**
-     * Resumes the leases that the previous process saved, and discards those that are not resumed. Call it before the
-     * API listens, or the first responses would say that nothing is held. It does not wait for Redis.
+     * Resumes the leases that the previous sidecar process saved. Afterwards it erases each saved lease that no lock
+     * has begun to resume, and leaves it to expire in Redis. Call it before the API listens, or the first responses
+     * would say that nothing is held. It does not wait for Redis.
      *
      * @param resumeLocks resumes the leases of all locks; called only if any were saved
      */
