@@ -4,8 +4,10 @@ import dev.holdfast.sidecar.workers.WorkerCoordinator.PollRequest;
 import java.util.Collection;
 
 /**
- * The rules of {@link WorkerCoordinator} that depend on the {@linkplain WorkerCoordinator.LockKind kind of lock}. Each default method is the
- * rule that two of the three kinds share. Call it only on the thread that uses {@link WorkerCoordinator}.
+ * The rules for assigning a lock's terms to workers that differ between the
+ * {@linkplain WorkerCoordinator.LockKind kinds of lock}. Each default method implements the rule that two of the three
+ * kinds share, and the third kind overrides it. Use a policy only on the thread that uses its
+ * {@link WorkerCoordinator}.
  */
 sealed interface AssignmentPolicy permits LeaderAssignmentPolicy, WhenHeldAssignmentPolicy, ShardAssignmentPolicy {
 
@@ -29,8 +31,9 @@ sealed interface AssignmentPolicy permits LeaderAssignmentPolicy, WhenHeldAssign
     }
 
     /**
-     * Whether the polling worker may continue a term, with the same fencing token, after the validity of the term's
-     * worker has run out. The coordinator does not consult this rule for a new worker that replaces a crashed one.
+     * Whether the polling worker may continue a term, with the same fencing token, after the worker to which the term
+     * is assigned has failed to poll before its validity ended. The polling worker may be that same worker or another
+     * one. A new worker that replaces a crashed one does not need this permission.
      */
     default boolean mayContinueTermAfterValidityEnded(
             WorkerCoordinator workerCoordinator, TermAssignment assignment, PollRequest pollRequest) {
@@ -41,9 +44,11 @@ sealed interface AssignmentPolicy permits LeaderAssignmentPolicy, WhenHeldAssign
     default void onExpired(WorkerCoordinator workerCoordinator, TermAssignment assignment) {}
 
     /**
-     * Called when a worker that wants a term has polled, and was not given this expired one.
+     * Called when a worker that wants a term has polled, but was not given the term of {@code assignment}, which is in
+     * the phase {@code EXPIRED} because it has lost its previous worker.
      *
-     * @return the maximum delay until that worker's next poll, in nanoseconds; {@link TermAssignment#NEVER} for no limit
+     * @return the maximum delay until the polling worker's next poll, in nanoseconds; {@link TermAssignment#NEVER} for
+     *     no limit
      */
     long onPollForExpiredTerm(WorkerCoordinator workerCoordinator, TermAssignment assignment);
 
@@ -60,7 +65,10 @@ sealed interface AssignmentPolicy permits LeaderAssignmentPolicy, WhenHeldAssign
         return false;
     }
 
-    /** Whether requests without a worker id stop extending a term's validity once the term's worker is overdue. */
+    /**
+     * Whether requests without a worker id stop extending a term's validity once the term's worker is late with its
+     * poll. Otherwise such requests, for example health checks, could keep the lock on behalf of a frozen worker.
+     */
     default boolean limitsValidityForAnonymousRequestsIfWorkerIsOverdue() {
         return true;
     }

@@ -16,24 +16,31 @@ final class ShardBackOff {
 
     /**
      * The initial length of the exponential backoff during which this pod leaves the shards to other pods. The same
-     * duration also defines a recent shard failure, and how long the pod reports itself as failing. A shard that fails
-     * again counts as a repeated failure only if it has run for less than this time.
+     * duration has three more uses:
+     *
+     * <ul>
+     *   <li>A shard's failure counts as recent for this long.
+     *   <li>After most of its shards have failed, the pod reports itself as failing for this long.
+     *   <li>A shard's next failure counts as a repeated one only if it occurs within this time after the shard was
+     *       assigned to the worker.
+     * </ul>
      */
     private static final long MIN_BACKOFF_NANOS = Duration.ofMinutes(1).toNanos();
 
     private static final long MAX_BACKOFF_NANOS = Duration.ofMinutes(10).toNanos();
 
     /**
-     * How long this pod declines shards after a repeated failure, even if the other pods decline them too. This gives
-     * another pod that failed earlier time to poll and accept shards again.
+     * The minimum time for which this pod declines shards after a repeated failure, as long as any other pod shares the
+     * shards. It applies even if those pods decline shards too. One of them, which failed earlier, then has time to
+     * poll and accept shards again, so that the pods take turns trying.
      */
     private static final long MIN_TIME_TO_DECLINE_SHARDS_AFTER_REPEATED_FAILURE_NANOS =
             Duration.ofSeconds(5).toNanos();
 
     /**
-     * How long before this pod's failure another pod must have joined the shard roster to rule out a general outage.
-     * If such a pod is healthy, the failure is local to this pod. A pod that joined later proves nothing: it may be
-     * healthy only because it missed an outage that affects all pods.
+     * How long another pod must already have been sharing the shards when this pod failed, for that pod to count as
+     * evidence against a general outage. If such a pod is healthy, the failure is local to this pod. A newer pod proves
+     * nothing, because it may have joined too late to be hit by an outage that affects all pods.
      */
     private static final long MIN_AGE_OF_HEALTHY_PEER_TO_RULE_OUT_OUTAGE_NANOS =
             Duration.ofSeconds(10).toNanos();
@@ -187,9 +194,11 @@ final class ShardBackOff {
     }
 
     /**
-     * Withdraws this pod from the lock's shards for a backoff period, unless no other pod shares them. Called when a
-     * request without a worker id has made the pod acquire a shard that no worker takes. Returns whether the pod has
-     * left.
+     * Removes this pod for a backoff period from the shard roster, the list in Redis of the pods that share the shards.
+     * Does nothing if no other pod is in the roster. Called when this pod holds a shard but has no worker for it, which
+     * happens because requests without a worker id also make the pod acquire shards.
+     *
+     * @return whether the pod has left the roster
      */
     boolean tryLeaveRoster() {
         boolean leaves = host.hasOtherPodInShardRoster(false);

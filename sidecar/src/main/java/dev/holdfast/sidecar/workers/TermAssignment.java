@@ -29,7 +29,10 @@ final class TermAssignment {
     /** Marks a time or a sequence number as not set. It is greater than every real value. */
     static final long NEVER = Long.MAX_VALUE;
 
-    /** The value of {@link #highestWorkerSequenceNumberAtDisconnect} in a crash loop, where no new worker may continue the term. */
+    /**
+     * The value of {@link #highestWorkerSequenceNumberAtDisconnect} while workers keep crashing. Only a worker with a
+     * higher sequence number may continue the term, so this value excludes all new workers.
+     */
     static final long SEQUENCE_THAT_BLOCKS_REPLACEMENT_WORKERS = NEVER - 1;
 
     enum Phase {
@@ -42,10 +45,14 @@ final class TermAssignment {
         /** A worker has the term, and its validity has not ended. */
         ASSIGNED,
         /**
-         * The worker's validity has ended, but the term stays reserved because the worker may be in a blocking step.
+         * The worker has not polled before its validity ended. No other worker gets the term yet, because the worker
+         * may just be busy with a long blocking call.
          */
         UNRESPONSIVE,
-        /** The worker has lost the term. The pod keeps the term until another worker or pod wants the lock. */
+        /**
+         * The worker has exited, or has not polled for too long, so the term is no longer reserved for it. The pod
+         * still holds the lock. For a Leader lock, it normally keeps it until another worker or pod wants it.
+         */
         EXPIRED,
         /** The term is being handed over or released, and no worker can get it. */
         ENDED
@@ -67,9 +74,10 @@ final class TermAssignment {
     long pollDueAtNanos = NEVER;
 
     /**
-     * The highest worker sequence number at the moment when this term's worker disconnected, or {@link #NEVER} while it
-     * has not disconnected. Workers are numbered in order of appearance. Only a worker that appeared later, such as the
-     * restarted process, may continue the term.
+     * Identifies the workers that may continue this term after its worker has disconnected; {@link #NEVER} while that
+     * worker has not disconnected. Workers are numbered in order of appearance, and this is the newest worker's number
+     * at the time of the disconnect. Only a worker with a higher number, such as the restarted process, may continue
+     * the term.
      */
     long highestWorkerSequenceNumberAtDisconnect = NEVER;
 

@@ -11,7 +11,10 @@ import java.time.Duration;
  */
 final class WhenHeldAssignmentPolicy implements AssignmentPolicy {
 
-    /** Added to a poll delay, because a response rounds it down to whole milliseconds. */
+    /**
+     * Added to the delay until a worker's next poll. The response rounds that delay down to whole milliseconds, so the
+     * worker could otherwise poll just before {@code lockDelay} has passed.
+     */
     private static final long POLL_DELAY_ROUNDING_MARGIN_NANOS =
             Duration.ofMillis(1).toNanos();
 

@@ -293,7 +293,10 @@ public class WorkerCoordinator {
         return host.now() - WORKER_RESPONSE_GRACE_PERIOD_NANOS > worker.workingOnEndedTermSinceNanos;
     }
 
-    /** The nanoseconds until {@code lockDelay} has passed since the assignment expired; negative after that. */
+    /**
+     * The nanoseconds that are left of {@code lockDelay}, the wait before another worker may replace one that was lost.
+     * The wait begins when the assignment expires. The result is negative once the wait is over.
+     */
     long remainingLockDelayNanos(TermAssignment assignment) {
         return assignment.expiresAtNanos() + host.lockDelay().toNanos() - host.now();
     }
@@ -376,7 +379,10 @@ public class WorkerCoordinator {
         };
     }
 
-    /** Whether all workers of this pod were holdfast-run with {@code --once}, have exited, and have no term. */
+    /**
+     * Whether this pod's only workers were runs of {@code holdfast-run --once}, all of them have exited, and no term is
+     * still assigned to one.
+     */
     boolean haveAllOneShotWorkersExited() {
         return workerHistory == History.ONE_SHOT_ONLY
                 && workersById.isEmpty()
@@ -428,8 +434,9 @@ public class WorkerCoordinator {
     }
 
     /**
-     * Returns the maximum validity that a request without a worker id may be granted; empty for no limit. Without this
-     * limit, a health check could keep the lock on behalf of a frozen worker.
+     * Returns the longest time for which a request without a worker id may be guaranteed the lock; empty for no limit.
+     * There can be a limit only if the term is assigned to a worker, and that worker's poll is overdue or a hand-over
+     * has begun. Without it, a health check could keep the lock on behalf of a frozen worker.
      */
     public Optional<Duration> anonymousValidityLimit(ActiveTerm term) {
         TermAssignment assignment = assignmentByTerm.get(term);

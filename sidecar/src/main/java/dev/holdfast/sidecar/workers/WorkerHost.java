@@ -49,9 +49,10 @@ public interface WorkerHost {
     void reportFailingToOtherPods(boolean isFailing);
 
     /**
-     * Hands over all shards, and removes this pod from the list of pods that share them. For the given time, the pod
-     * does not rejoin even if its application asks for shards. A later call replaces that time, so zero lets it rejoin.
-     * Only for a Shards lock.
+     * Hands over all shards, and removes this pod from the list of pods that share them. Only for a Shards lock.
+     *
+     * @param time how long the pod must not rejoin, even if its application asks for shards. It replaces the time of
+     *     any earlier call, so zero lets the pod rejoin at the application's next poll
      */
     void leaveShardRosterFor(Duration time);
 
