@@ -22,10 +22,10 @@ const (
 	probeTimeoutSeconds  = 5
 	renewDeadlineSeconds = 10
 
-	// The outage timeout is how long an API server outage must last before a leader resigns. If the sidecar is too old
-	// to report whether a standby exists, the leader resigns anyway and may just be elected again. To make that
-	// rarer, each resignation with such a sidecar doubles the timeout, up to maxOutageTimeoutSeconds. These values are
-	// for the function Lead. NewManager uses renewDeadlineSeconds instead.
+	// The outage timeout is how long an API server outage must last before the leader resigns in favor of a standby. An
+	// older sidecar cannot report whether a standby exists, so its leader resigns regardless, and may just be elected
+	// again. To make that rarer, each such resignation doubles the timeout, up to maxOutageTimeoutSeconds. The function
+	// Lead starts with initialOutageTimeoutSeconds, and NewManager with renewDeadlineSeconds.
 	initialOutageTimeoutSeconds = 15
 	maxOutageTimeoutSeconds     = 120
 
@@ -34,9 +34,10 @@ const (
 	// this time. The window applies only if the sidecar is too old to report whether a standby exists.
 	reelectionWindowSeconds = 10
 
-	// maxInformerReconnectWaitSeconds limits how long a standby waits for its informers to reconnect after an outage.
-	// An informer normally backs off for up to twice the length of the outage, but watchRetryTransport retries its
-	// watch as soon as the outage ends.
+	// maxInformerReconnectWaitSeconds limits how long a standby waits after an API server outage before it campaigns
+	// again. The wait lets its informers reconnect, and otherwise lasts twice as long as the outage, which covers an
+	// informer's backoff. The limit can be short, because watchRetryTransport retries failed watches as soon as the
+	// outage ends.
 	maxInformerReconnectWaitSeconds = 10
 
 	minErrorLogIntervalSeconds = 30
@@ -63,10 +64,12 @@ type apiServerMonitor struct {
 	// These fields need no mutex, because only one of awaitUsable, awaitCampaignAllowed and
 	// awaitOutageRequiringResignation runs at a time.
 	outageTimeout time.Duration // how long a leader tolerates an unusable API server
-	// resignedWithStandbyUnknown is set when this pod resigns although the sidecar cannot report whether a standby
-	// waits.
+	// resignedWithStandbyUnknown is set when this pod has resigned during an API server outage without knowing whether
+	// a standby can take over, because its sidecar is too old to report that.
 	resignedWithStandbyUnknown bool
-	// reelectionWindowEnd is the end of the window in which this pod may lead again without a usable API server.
+	// reelectionWindowEnd is the time until which this pod may become the leader again even without a usable API
+	// server. It is set after a resignation with resignedWithStandbyUnknown, so that the lock does not stay free if
+	// there is no standby.
 	reelectionWindowEnd time.Time
 
 	mu            sync.Mutex
@@ -198,8 +201,9 @@ func (a *apiServerMonitor) awaitCampaignAllowed(ctx context.Context) {
 // awaitOutageRequiringResignation blocks until an API server outage requires this pod to resign or to stop campaigning,
 // or until ctx is cancelled. The channel leading is closed once this pod is the leader.
 func (a *apiServerMonitor) awaitOutageRequiringResignation(ctx context.Context, leading <-chan struct{}) {
-	// When an outage that affects all pods ends, a standby may notice before the leader does. To avoid a needless
-	// hand-over, resign only if a probe still fails after a standby was seen.
+	// A standby only campaigns while it can use the API server. But when an outage of all pods ends, a standby may
+	// notice that before the leader does. To avoid a needless hand-over, the leader resigns only if its own probe still
+	// fails after it has seen a standby.
 	sawStandby := false
 	for lastSuccess := time.Now(); a.sleepPollPeriod(ctx); {
 		if a.checkUsable(ctx) {

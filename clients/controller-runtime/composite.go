@@ -76,11 +76,11 @@ type compositeLock struct {
 	hasReadLease     bool
 	observedSpec     *coordination.LeaseSpec // from the last read; nil if the Lease does not exist
 	holderExpiresAt  time.Time               // when the holder in observedSpec stops counting as live
-	isLeaseAbandoned bool                    // the Lease is stale or was never held, so it is no sign of pods without Holdfast
+	isLeaseAbandoned bool                    // the Lease was never held, or was older than migrationWindow at the first read
 
 	lastWrittenLease     *leaseSnapshot // the result of the last request, if that was a successful update
 	lastAttemptStartedAt time.Time      // when the last call of tryAcquireOrRenew started
-	renewalDeadline      time.Time      // when the term ends unless renewed; zero outside the migration window
+	renewalDeadline      time.Time      // the term ends if the Lease is not renewed by this time; zero outside the migrationWindow
 
 	lastLoggedStatus   string
 	hasLoggedForbidden bool

@@ -15,8 +15,8 @@ const (
 	// this much validity left, the process exits.
 	exitMarginBeforeExpiry = 100 * time.Millisecond
 
-	// stopTimeoutAfterValidityExpired is how long the work gets to stop if the validity has already expired. That
-	// happens after a process pause, when the work had no chance to notice in time.
+	// stopTimeoutAfterValidityExpired is how long the leader's work gets to stop before the process exits, if the lease
+	// had already expired when the work was told to stop. That happens after the whole process was paused.
 	stopTimeoutAfterValidityExpired = time.Second
 )
 
@@ -65,7 +65,9 @@ func (e elector) campaign(processCtx, ctx context.Context, t *termManager, stopR
 	result := make(chan error, 2)
 	go func() {
 		result <- e.client.Lead(ctx, e.lock, func(ctx context.Context, lease holdfast.Lease) error {
-			defer cancelCampaign() // Runnables cannot be restarted, so Client.Lead must not start a second term.
+			// End the campaign after this term. Otherwise Client.Lead would start a second term with the same
+			// runnables, which cannot be restarted.
+			defer cancelCampaign()
 			if !e.api.mayStartLeading(ctx) {
 				return nil
 			}
@@ -104,8 +106,9 @@ func (e elector) leadUntilTermEnds(ctx context.Context, t *termManager, lease ho
 	}
 }
 
-// awaitStopWithinValidity reports whether stopped is closed before the lease's validity expires. It re-reads the
-// validity after each wait, because a hand-over extends it while the work stops.
+// awaitStopWithinValidity waits until stopped is closed, and returns false if the lease is about to expire first. It
+// re-reads the lease's remaining validity after each wait, because during a hand-over the sidecar keeps extending the
+// lease while the work stops.
 func awaitStopWithinValidity(stopped <-chan struct{}, lease holdfast.Lease) bool {
 	timeout := lease.ValidFor() - exitMarginBeforeExpiry
 	if timeout <= 0 {

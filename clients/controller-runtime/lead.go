@@ -47,7 +47,8 @@ func lead(mgr manager.Manager, client *holdfast.Client, lock string, setup func(
 		httpClient: mgr.GetHTTPClient(), serverURL: server, client: client, lock: lock, log: log, timeUnit: timeUnit,
 		initialOutageTimeout: initialOutageTimeoutSeconds * timeUnit, outageTimeout: initialOutageTimeoutSeconds * timeUnit, maxInformerReconnectWait: maxInformerReconnectWaitSeconds * timeUnit,
 	}
-	// A successful watch proves that the controller may read that kind, so use it to probe the API server.
+	// Probe the API server by listing the resource kinds that the controller has watched successfully, because it is
+	// known to have permission to read them.
 	installWatchRetryTransport(api.httpClient, api, func(watch url.URL) { api.addProbeURL(probeURLForWatch(watch)) })
 	warmUp := &warmUpManager{Manager: mgr}
 	if err := setup(warmUp); err != nil {
@@ -64,8 +65,9 @@ func lead(mgr manager.Manager, client *holdfast.Client, lock string, setup func(
 			if err := e.runTerm(ctx, nextTerm); err != nil || ctx.Err() != nil {
 				return err
 			}
-			// setup may call the API server, so wait until that is usable. Skip the wait if this pod resigned without
-			// knowing whether a standby exists. If none does, this pod must lead again during the outage.
+			// setup may call the API server, so wait until the server is usable. Skip the wait if this pod has resigned
+			// without knowing whether a standby exists: if there is no standby, this pod must lead again during the
+			// outage.
 			if !api.resignedWithStandbyUnknown {
 				if api.awaitUsable(ctx); ctx.Err() != nil {
 					return nil
@@ -89,8 +91,9 @@ func Lease(ctx context.Context) (holdfast.Lease, bool) {
 
 type leaseContextKey struct{}
 
-// A nonLeaderRunnable is a runnable that starts on every replica, without waiting for the manager's own leader
-// election. If that election is still enabled, another pod might hold its Lease forever.
+// A nonLeaderRunnable is a runnable that starts on every replica, without waiting for the manager's own Lease-based
+// leader election. If the user has left that election enabled, a runnable that waited for it might never start, because
+// another pod could hold the Lease forever.
 type nonLeaderRunnable func(context.Context) error
 
 func (f nonLeaderRunnable) Start(ctx context.Context) error { return f(ctx) }

@@ -75,7 +75,9 @@ func newManager(config *rest.Config, client *holdfast.Client, lock string, optio
 	namespace := cmp.Or(options.LeaderElectionNamespace, currentPodNamespace())
 	leaseURL := m.api.serverURL.JoinPath("apis/coordination.k8s.io/v1/namespaces", namespace, "leases", options.LeaderElectionID).String()
 	m.api.addProbeURL(leaseURL)
-	if hasLeaseName { // Without an explicit ID, a Lease with the lock's name belongs to another program.
+	// Hold the Kubernetes Lease only if the user has set LeaderElectionID. The ID otherwise defaults to the lock's
+	// name, and an existing Lease of that name would belong to another program.
+	if hasLeaseName {
 		m.composite = &compositeLock{
 			leases:   leaseClient{m.api.httpClient, leaseURL, max(timeUnit, timings.renewDeadline/2)},
 			identity: "holdfast.dev/" + currentPodNamespace() + "/" + lock,
@@ -189,11 +191,12 @@ func (m *singleTermManager) holdKubernetesLease(term context.Context, lease hold
 	return stop, nil
 }
 
-// exitBeforeValidityEnds waits while the manager shuts down, and exits the process before another pod can lead.
-//
-// It exits just before the Holdfast lease's validity expires, or as soon as the Kubernetes Lease is lost. If the term
-// has ended without a shutdown signal while the Holdfast lease is still held, it also exits at a fixed deadline. The
-// sidecar keeps renewing that lease, so a process that hangs would otherwise keep the lock forever.
+// exitBeforeValidityEnds waits while the manager shuts down, and exits the process before another pod can lead. It
+// exits at the first of these events:
+//   - The Holdfast lease is about to expire.
+//   - The Kubernetes Lease is lost.
+//   - A fixed deadline passes. This applies only if the term has ended without a shutdown signal while the Holdfast
+//     lease is still held. The sidecar keeps renewing that lease, so a hung process would keep the lock forever.
 func (m *singleTermManager) exitBeforeValidityEnds(processCtx context.Context, cause error) {
 	hasExitDeadline := processCtx.Err() == nil && m.lease.Check() == nil
 	exitDeadline := time.Now().Add(renewDeadlineSeconds * m.api.timeUnit)

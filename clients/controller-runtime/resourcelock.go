@@ -26,7 +26,9 @@ func (l resourceLockAdapter) Get(ctx context.Context) (*resourcelock.LeaderElect
 	select {
 	case <-l.elected:
 	case <-ctx.Done():
-		holder = "another process" // Report another holder, because the elector would log a returned error.
+		// This process was not elected. Say so by naming a fictitious holder, because client-go's elector would log an
+		// error if Get returned one.
+		holder = "another process"
 	}
 	return &resourcelock.LeaderElectionRecord{HolderIdentity: holder, LeaseDurationSeconds: math.MaxInt32}, []byte(holder), nil
 }

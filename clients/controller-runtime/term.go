@@ -33,8 +33,9 @@ type termManager struct {
 	runnables sync.WaitGroup
 }
 
-// A phase is one part of a termManager's lifetime, with the context for its runnables. It begins either when the
-// process becomes a standby, or when it becomes the leader. ctx is only valid after started is closed.
+// A phase is a period in which one group of a termManager's runnables runs. The standby phase begins when the process
+// starts to wait for the lock, and the leading phase when it becomes the leader. ctx is the context for the phase's
+// runnables, and is only valid after started is closed.
 type phase struct {
 	started chan struct{}
 	ctx     context.Context

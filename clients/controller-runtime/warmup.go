@@ -19,9 +19,10 @@ type warmable interface{ Warmup(context.Context) error }
 // cacheProvider matches a runnable that owns an informer cache, such as an additional cluster.
 type cacheProvider interface{ GetCache() cache.Cache }
 
-// A warmUpManager is the manager that Lead passes to the first setup call. Its controllers never reconcile, and only
-// start the informers for their watches. The real controllers cannot do that in a standby: nothing drains their work
-// queues there, so those would grow with every object that ever existed.
+// A warmUpManager is the manager that Lead passes to the first setup call, to fill the informer caches before this pod
+// leads. Its controllers only start the informers for their watches, and never queue or reconcile anything. The real
+// controllers cannot be used for this: on a standby, nothing drains their work queues, which would grow with every
+// object that ever existed.
 type warmUpManager struct {
 	manager.Manager
 
@@ -48,7 +49,8 @@ func (w *warmUpManager) run(ctx context.Context) error {
 	defer cancel()
 	var warming sync.WaitGroup
 	w.mu.Lock()
-	for _, each := range w.caches { // Start additional caches, because a watch on one blocks until it runs.
+	// Start the caches that setup has added, such as those of other clusters. A watch blocks until its cache runs.
+	for _, each := range w.caches {
 		go func() { _ = each.Start(ctx) }()
 	}
 	for _, each := range w.controllers {
