@@ -33,13 +33,14 @@ var pidHeader = http.Header{"Holdfast-Pid": {strconv.Itoa(os.Getpid())}}
 // An Option changes how keys are acquired.
 type Option func(*keyRequest)
 
-// Wait sets how long to wait while another caller holds a key. Without it, [Client.WithKey] waits only until that
-// holder renews its lease, which takes a third of the lease at most, and acquires the key if that holder releases it or
+// Wait sets how long to wait while another caller holds a key. A duration of zero or less is the same as no Wait.
+//
+// Without Wait, [Client.WithKey] waits only to find out whether the holder is alive. It returns [ErrHeld] when the
+// holder renews its lease, which takes a third of the lease at most. It acquires the key if the holder releases it or
 // has crashed. [Client.TryWithKey] does not wait for a live holder.
 //
 // If the context has a deadline, choose a wait that leaves time for the work, such as half of the time until the
 // deadline. Otherwise the calls for a busy key get it just before their deadline, and the client logs one warning.
-// A duration of zero or less is the same as no Wait.
 func Wait(duration time.Duration) Option {
 	return func(r *keyRequest) { r.maxWait = duration }
 }
@@ -214,9 +215,9 @@ func (r response) releaseRequest() request {
 	return request{method: http.MethodDelete, path: "/v1/leases/" + r.LeaseID}
 }
 
-// isDuplicateRequest reports whether the sidecar has rejected a request because its ID was used before. It does so if
-// the original request had a different wait, or if its lease has ended. Such a 409 response names no holder, unlike the
-// 409 for a held key.
+// isDuplicateRequest reports whether the sidecar has rejected a request because its ID was used before. The sidecar
+// does that if the original request had a different wait, or if its lease has ended. Such a 409 response has no
+// "holder" field. The 409 for a held key always has that field, although its value may be null.
 func (r response) isDuplicateRequest() bool {
 	return r.status == http.StatusConflict && r.Holder == nil
 }
@@ -274,7 +275,7 @@ func (c *Client) tryAcquire(ctx context.Context, k keyRequest) (*term, response,
 		if string(r.Holder) != "null" {
 			break
 		}
-		// A "key is held" response (409) that names no holder means that competing callers each got only a minority of
+		// A "key is held" response (409) whose holder is null means that competing callers each got only a minority of
 		// the Redis nodes. Retry, or else all of them could give up on a free key.
 		if time.Since(begun) >= requestTimeout {
 			return nil, r, err
@@ -283,8 +284,8 @@ func (c *Client) tryAcquire(ctx context.Context, k keyRequest) (*term, response,
 	held, expiresAt := err, r.sentAt+time.Duration(r.RetryAfterMs)*time.Millisecond
 	k.Wait, k.WaitFor = "", "vanished"
 	if t, r, err = c.acquireWithRetries(ctx, k); err == nil && clock.Now() < expiresAt {
-		// The key was granted before the holder's lease could expire, so a live holder has released it. TryWithKey must
-		// fail in that case, so give the key back.
+		// The key was granted before the previous holder's lease could expire, so that holder was alive and has
+		// released it. TryWithKey must fail if it finds a live holder, so give the key back.
 		c.release(t, r.releaseRequest())
 		return nil, r, held
 	}
@@ -316,8 +317,10 @@ func (c *Client) acquireWithRetries(ctx context.Context, k keyRequest) (*term, r
 			}
 			r, err = c.sendWithLivenessChecks(ctx, left, k)
 		}
-		// After a lost response, a 409 (key is held) normally leads to a new request. For TryWithKey it is final,
-		// because a new request could get the key when its holder releases it, which TryWithKey must never do.
+		// A refusal (409) is final if the call does not wait, or if its wait is over. But if the refusal answers a
+		// retry after a lost response, a new request follows. TryWithKey is the exception, unless its retry was
+		// rejected as a duplicate: a new request could get the key when a live holder releases it, which TryWithKey
+		// must never do.
 		isRefusalFinal := (!isResponseMissing || (k.isTryWithKey && !r.isDuplicateRequest())) && (k.isNonWaitingRequest || clock.Now()-k.startedAt >= k.maxWait)
 		isResponseMissing = r.status == 0
 		switch {
@@ -346,9 +349,10 @@ func (c *Client) acquireWithRetries(ctx context.Context, k keyRequest) (*term, r
 	return nil, response{}, context.Cause(ctx)
 }
 
-// fetchLeaseAfterLostResponse fetches the lease of a request whose response was lost, without waiting for the key
-// again. It first resends the request ID without a wait. If the sidecar rejects that as a duplicate, it resends the
-// original request, which the sidecar then answers immediately.
+// fetchLeaseAfterLostResponse retries an acquire request whose response was lost, without waiting for the key again. It
+// first sends the same request ID with no wait. If the sidecar knows the original request, it rejects this one as a
+// duplicate, because the wait differs. It is then safe to resend the original request, which the sidecar answers
+// immediately.
 func (c *Client) fetchLeaseAfterLostResponse(ctx context.Context, k keyRequest) (response, error) {
 	r, err := c.sendWithLivenessChecks(ctx, 0, k.withoutWaitFields())
 	if r.isDuplicateRequest() {

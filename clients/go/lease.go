@@ -53,8 +53,9 @@ type term struct {
 	mu sync.Mutex
 	// deadline is when the validity expires, as a clock.Now value.
 	deadline time.Duration
-	// maxValidity is the largest validForMs received so far, and serves as an estimate of the lease duration. The first
-	// value alone is too short if the lease was close to expiry at that time.
+	// maxValidity is the longest validity (validForMs) that the sidecar has granted in this term, and serves as an
+	// estimate of the lease duration. The first response alone could underestimate it, because the lease may have been
+	// close to expiry at that time.
 	maxValidity time.Duration
 	// expiryTimer checks the deadline, and measures process stalls by how late it fires.
 	expiryTimer *time.Timer
@@ -70,8 +71,8 @@ type term struct {
 	isReleased bool
 }
 
-// workOutlivesLeaseWarningDelay is how long work may keep running after its validity has expired before a warning is
-// logged. After a process pause, the lease has already expired when the work first has a chance to notice.
+// workOutlivesLeaseWarningDelay is how long work may keep running after its lease has expired before a warning is
+// logged. The delay avoids a false warning after a process pause, when the lease expires before the work can react.
 const workOutlivesLeaseWarningDelay = time.Second
 
 var (
@@ -100,8 +101,8 @@ func (t *term) workTimeLeftLocked() time.Duration {
 	return t.deadline - clock.Now() - t.maxValidity/10
 }
 
-// extendLocked extends the deadline by a grant whose request was sent at sentAt. If the grant announces a hand-over, it
-// also tells the work to stop.
+// extendLocked moves the deadline to the end of the validity that the sidecar's response g grants, if that is later.
+// sentAt is when the request was sent. If g announces a hand-over, extendLocked also tells the work to stop.
 func (t *term) extendLocked(g grant, sentAt time.Duration) {
 	if until := sentAt + time.Duration(g.WaitedMs+g.ValidForMs)*time.Millisecond; until > t.deadline {
 		t.deadline, t.maxValidity = until, max(t.maxValidity, time.Duration(g.ValidForMs)*time.Millisecond)
@@ -118,8 +119,9 @@ func (t *term) extendLocked(g grant, sentAt time.Duration) {
 	}
 }
 
-// scheduleExpiryCheckLocked resets expiryTimer. Renewals count as overdue once the work must stop within half a lease
-// duration. The timer then fires frequently, because a timer that fires late shows that this process is stalled.
+// scheduleExpiryCheckLocked schedules the next run of expiryTimer. The timer first fires when renewals are overdue,
+// which is half a lease duration before the work must stop. From then on it fires frequently, and its delays are added
+// up. If the lease is lost, that sum shows whether a stall of this process was the cause.
 func (t *term) scheduleExpiryCheckLocked() {
 	left := t.workTimeLeftLocked()
 	delay := left - t.maxValidity/2

@@ -35,8 +35,9 @@ var batchers = struct {
 	byURL map[string]*pollBatcher
 }{byURL: map[string]*pollBatcher{}}
 
-// A batchedPoll is one worker's entry in a batch request. A batch contains only the workers that have submitted a poll
-// themselves, so the sidecar still notices when one of them has finished or is blocked.
+// A batchedPoll is the poll of one worker (a Lead call) within a batch request. A poll shows the sidecar that its
+// worker is alive, so each worker submits its own. If a batch covered all workers automatically, the sidecar would not
+// notice that one has finished or is blocked.
 type batchedPoll struct {
 	Lock         string `json:"lock"`
 	Worker       string `json:"worker"`

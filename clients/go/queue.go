@@ -23,8 +23,8 @@ const (
 	maxConcurrentCallsPerKey         = 4
 	maxConcurrentMultiKeyCallsPerKey = 32
 	maxSharedPermits                 = 256 // the pool of extra permits from which all key queues grow
-	multiKeyOnlySharedPermits        = 64  // the part of maxSharedPermits that only WithKeys may use, so that it seldom queues behind a call that waits for some other key
-	maxCallsInFlightWithoutProbe     = 64  // Above this, a call first sends a request that does not wait (a probe). Also the limit on concurrent probes.
+	multiKeyOnlySharedPermits        = 64  // the part of maxSharedPermits kept for WithKeys calls, so that one is seldom stuck behind a wait for an unrelated key
+	maxCallsInFlightWithoutProbe     = 64  // With more calls in flight, each first sends a non-waiting request (a probe). At most this many probes run at once.
 	maxPendingCancellations          = 4   // With this many cancel requests in flight, new calls wait, except those with priority, such as TryWithKey.
 )
 
@@ -66,7 +66,7 @@ type queueKind int
 
 const (
 	kindTimedWait    queueKind = iota // calls for one key with a Wait
-	kindWatchHolder                   // calls for one key without a Wait
+	kindWatchHolder                   // calls for one key without a Wait, which block only until its holder renews, releases or is found dead
 	kindMultiKey                      // calls of WithKeys
 	kindFinalAttempt                  // calls that timed out in another queue, and now send one non-waiting request
 	kindProbe                         // non-waiting first requests under load; one queue serves all keys
@@ -100,12 +100,12 @@ type queueID struct {
 // kindProbe, whose single queue serves all keys.
 type keyQueue struct {
 	id                 queueID
-	unavailablePermits chan struct{} // has one element for each permit that a call holds, or that the queue has not borrowed yet
+	unavailablePermits chan struct{} // the semaphore: a send takes a permit. Permits not yet borrowed from the shared pool count as taken.
 
 	// callLimiter.mu guards the following fields.
 	callCount                                int
 	borrowedSharedPermits, borrowablePermits int           // how many permits the queue has borrowed from the shared pool, and how many more it may borrow
-	lastRefusal, lastFailure                 callOutcome   // the latest 409 and the latest ErrUnavailable, which queued calls may share
+	lastRefusal, lastFailure                 callOutcome   // the latest "key is held" response and ErrUnavailable, which queued calls may reuse as their result
 	lastGrantAt                              time.Duration // when a call last got the key
 }
 
@@ -121,8 +121,8 @@ type callOutcome struct {
 
 type acquireFunc func(context.Context, keyRequest) (*term, response, error)
 
-// acquire takes a call through the queues, and runs send when the call's turn has come. After a success, the caller
-// must call freeKeys when it has released the keys.
+// acquire waits until this process's per-key queues and the pod's key limit admit the call, and then runs send, which
+// requests the keys from the sidecar. After a success, the caller must call freeKeys when it has released the keys.
 func (c *callLimiter) acquire(ctx context.Context, k keyRequest, send acquireFunc) (result callOutcome) {
 	call := func() (o callOutcome) {
 		if o.err = c.reserveKeys(ctx, k); o.err == nil {
@@ -255,8 +255,8 @@ func (c *callLimiter) lastRefusalAndFailure(q *keyQueue) (refusal, failure callO
 	return q.lastRefusal, q.lastFailure
 }
 
-// recordKeyGrantTime records the time of a successful call in the queue, and returns the outcome with completedAt and
-// processGotKeyDuringWait set.
+// recordKeyGrantTime sets q.lastGrantAt to the current time if the call has acquired its keys. In any case, it returns
+// the outcome with completedAt and processGotKeyDuringWait filled in.
 func (c *callLimiter) recordKeyGrantTime(q *keyQueue, k keyRequest, o callOutcome) callOutcome {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -323,8 +323,8 @@ func sendBeforeDeadline(ctx context.Context, channel chan<- struct{}, deadline t
 	return false
 }
 
-// A keyReservation is a call that waits until its keys fit into the pod's limit. The pending channel stays full until
-// they do.
+// A keyReservation is a call's request for a share of maxKeysPerPod, the number of keys that a pod may hold or request
+// at once. The call waits by sending to pending, whose buffer is full until the reservation is granted.
 type keyReservation struct {
 	keys    int
 	pending chan struct{}

@@ -198,9 +198,9 @@ func (s *shardRunner) runRounds(task *shardTask) {
 	t.logStopReason(nil)
 }
 
-// finishWorkAndResign keeps renewing the shards until their work has returned, and then resigns from the lock.
-// Resigning earlier would stop the renewals. Because cancelledCtx is cancelled, shards granted meanwhile are released
-// without any work.
+// finishWorkAndResign shuts down a RunShards call. It keeps renewing the shards until their work has returned, and only
+// then resigns from the lock, because resigning stops the renewals. The caller passes a context that is already
+// cancelled, so a shard that is granted during the shutdown is released without starting its work.
 func (s *shardRunner) finishWorkAndResign(cancelledCtx context.Context) {
 	send := func(r request) {
 		if r, err := s.client.sendWithTimeout(context.Background(), time.Second, r); err == nil {

@@ -15,8 +15,9 @@ import (
 	"github.com/holdfast-dev/holdfast/clients/go/internal/clock"
 )
 
-// A processWideLockState is the process-wide state for one lock of mode Leader or Shards. All Clients of the process
-// share it, because an older sidecar cannot distinguish two workers in the same pod.
+// A processWideLockState is the state of one lock of mode Leader or Shards that all Clients of this process share. It
+// allows only one Lead or RunShards call for the lock at a time, because an older sidecar cannot distinguish two such
+// calls from the same pod.
 type processWideLockState struct {
 	// singleWorkerGuard is held by the worker that is using the lock, so that a second call fails with ErrNested.
 	singleWorkerGuard       sync.Mutex
@@ -62,9 +63,10 @@ func newID() string {
 	return fmt.Sprintf("%016x%016x", rand.Uint64(), rand.Uint64())
 }
 
-// ensureEventStream starts the worker's own event stream, unless it was started before. Each event wakes the worker.
-// The stream ignores the cancellation of ctx, because the sidecar treats a closed stream as proof that the work has
-// stopped. If the batcher's shared stream replaces this one, the sidecar closes it.
+// ensureEventStream subscribes this worker to the sidecar's events, unless it has done so before. Each event wakes the
+// worker. The stream ignores the cancellation of ctx, because the sidecar treats a closed stream as proof that the work
+// has stopped. If the process later opens one shared stream for all workers (see pollBatcher), the sidecar closes this
+// worker's own stream.
 func (w *worker) ensureEventStream(ctx context.Context) {
 	if w.closeStream == nil {
 		ctx, w.closeStream = context.WithCancel(context.WithoutCancel(ctx))
