@@ -153,8 +153,8 @@ func parseOptions(arguments []string) (o options, err error) {
 	case o.grace < 0 || o.grace > maxGracePeriod:
 		return o, errors.New("--grace must be from 0s to 6s, because a sidecar gives a validity of 10s at most")
 	}
-	// --no-wait implies --once. Otherwise a retry after an interrupted run could return exitCodeKeyHeld, which means
-	// that the program never started.
+	// --no-wait implies --once. Otherwise the supervisor would try to acquire the key again after an interrupted run,
+	// and could exit with exitCodeKeyHeld. That code would wrongly tell the caller that the program never started.
 	o.once = o.once || o.noWait
 	o.command = flags.Args()[2:]
 	return o, nil

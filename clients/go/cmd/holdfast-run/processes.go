@@ -98,7 +98,9 @@ func (p *program) signalProcess(pid int, signal syscall.Signal) {
 		}
 	}
 	if signal == p.stopSignal && signal != syscall.SIGTERM && !handlesStopSignal(pid, signal) {
-		signal = syscall.SIGTERM // If this terminates an entrypoint script, stopOrphans signals its children next.
+		// Fall back on SIGTERM. If the process is an entrypoint script and exits, its children become orphans, and
+		// stopOrphans then sends them the stop signal.
+		signal = syscall.SIGTERM
 	}
 	if syscall.Kill(pid, signal) == syscall.EPERM {
 		log.Print("the program has changed its user, and refuses signals; add the capability KILL, or set runAsUser instead")

@@ -21,8 +21,8 @@ import (
 type supervisorState struct {
 	Token      int64         // the fencing token of the most recent term
 	StartedAt  time.Duration // clock.Now when the program started; 0 while it is not running
-	IsStarting bool          // the latest run has not yet counted as a successful start
-	IsLate     bool          // the startup period has passed, but the appHealth check has not succeeded yet
+	IsStarting bool          // the latest run has yet to outlast startupPeriod and pass any appHealth check
+	IsLate     bool          // the program has run for startupPeriod without passing the appHealth check
 	HasFailed  bool          // set by a failed start, and cleared by a successful one
 	WasKilled  bool          // the last run was ended by SIGKILL
 	IsJob      bool          // started with --keep-for, so removeOldJobStates may delete the file

@@ -28,7 +28,8 @@ const (
 	validityWaitTimeout = 5 * time.Second
 	// leaseCheckInterval is the longest time between two checks of the lease while the program runs.
 	leaseCheckInterval = 100 * time.Millisecond
-	// exitAfterKillTimeout is how long processes may survive SIGKILL before killAll reports them.
+	// exitAfterKillTimeout is how long killAll waits for processes to exit after SIGKILL. After that, the supervisor
+	// exits if it is PID 1, which ends the container. Otherwise it logs a message and keeps trying.
 	exitAfterKillTimeout = 10 * time.Second
 )
 
@@ -180,8 +181,8 @@ func (s *supervisor) acquireAndRun(ctx context.Context) (r *runResult, err error
 	return r, err
 }
 
-// copyLastRunOutcomeToSidecarReport copies the saved outcome of the last run to the report that the client sends to the
-// sidecar.
+// copyLastRunOutcomeToSidecarReport copies two flags from the saved state to s.report: whether the program's last run
+// was killed, and whether its last start failed. The client sends them to the sidecar as request headers.
 func (s *supervisor) copyLastRunOutcomeToSidecarReport() {
 	s.report.WasKilled.Store(s.state.WasKilled)
 	s.report.LastStartFailed.Store(s.state.HasFailed)
@@ -306,9 +307,9 @@ func (s *supervisor) watchProgram(ctx context.Context, lease holdfast.Lease, p *
 	return r
 }
 
-// markProgramStartedOrUnready records the program's start as successful, and is called once startupPeriod has passed.
-// If the program has not passed the lock's health check (spec.appHealth) yet, it makes the readiness probe fail
-// instead. That stops the rollout of a version that hangs at startup.
+// markProgramStartedOrUnready is called once the program has run for startupPeriod. It records the start as successful,
+// unless the program has not passed the lock's health check (spec.appHealth) yet. In that case it makes the readiness
+// probe fail, which stops the rollout of a version that hangs at startup.
 func (s *supervisor) markProgramStartedOrUnready() {
 	if !s.report.AwaitsFirstHealthPass.Load() {
 		s.state.IsStarting, s.state.IsLate, s.state.HasFailed = false, false, false
