@@ -23,8 +23,8 @@ import (
 const (
 	// leaseDuration matches the real default, which is long enough that a slow test does not lose its lock.
 	leaseDuration = 10 * time.Second
-	// maxAcquireWait limits how long one acquire request blocks. A real sidecar takes about as long to find out whether
-	// a key's holder is still alive (waitFor "vanished").
+	// maxAcquireWait limits how long one acquire request blocks. It is also the wait of a request with waitFor
+	// "vanished", which a real sidecar blocks for about this long to find out whether the key's holder is still alive.
 	maxAcquireWait    = 3 * time.Second
 	maxKeysPerRequest = 16
 	pollAfterMs       = 20
@@ -35,7 +35,7 @@ type jsonObject = map[string]any
 // A lockState is the in-memory state of one lock.
 type lockState struct {
 	mode     string
-	slotKeys []string           // the keys in holders that workers compete for: the shard numbers, or "" for a leader
+	slotKeys []string           // the map keys under which holders stores each shard (its number) or the leadership ("")
 	holders  map[string]*holder // by Mutex key, or by an element of slotKeys
 	// keepForEndByKey records, for keys released with keepFor, until when they cannot be acquired.
 	keepForEndByKey map[string]time.Duration
