@@ -28,8 +28,8 @@ var ErrSeveralHolders = errors.New("once needs a lock with holders: 1")
 type Report struct {
 	// RunsOnce means that the supervisor exits after one term.
 	RunsOnce bool
-	// WasKilled means that the program got SIGKILL. Its requests to other servers may still be running, so the next
-	// holder must first wait for the lock's spec.lockDelay.
+	// WasKilled means that the program got SIGKILL. Servers may still be executing its requests, such as database
+	// queries, so the next holder must first wait for the lock's spec.lockDelay.
 	WasKilled atomic.Bool
 	// LastStartFailed means that the program's last start failed, so other pods get priority.
 	LastStartFailed atomic.Bool
