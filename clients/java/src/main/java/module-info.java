@@ -1,7 +1,8 @@
 /*
  * Keys, leadership and shards from the Holdfast sidecar of a pod.
  *
- * Released programs know this jar as an automatic module. So it keeps that name, and is open to reflection.
+ * Earlier releases of this jar were automatic modules. For compatibility, the module keeps that name and stays open to
+ * reflection.
  */
 open module holdfast.client {
     requires java.net.http;
