@@ -73,10 +73,10 @@ final class HttpSidecar implements Sidecar {
     private volatile @Nullable Campaign campaign;
 
     /**
-     * The state of one worker's campaign for a leadership.
+     * The state of one call of {@link Leader#run} (a worker), while it waits for the leadership or holds it.
      *
-     * @param workerEventStream the worker's own event stream. The sidecar closes it when the process's shared stream replaces
-     *     it.
+     * @param workerEventStream the worker's own subscription to the sidecar's events. The sidecar closes it when the
+     *     {@link PollBatcher} opens one shared stream for all workers.
      */
     private record Campaign(WorkerState worker, PollBatcher pollBatcher, SidecarEventStream workerEventStream) {}
 
@@ -209,8 +209,8 @@ final class HttpSidecar implements Sidecar {
         if (own == null || !own.pollBatcher.isBatching()) {
             return pollLeadershipUnbatched(lock, timeout);
         }
-        // The futures are linked by hand, because a dependent stage would wrap failures and not propagate a
-        // cancellation.
+        // Complete the result manually instead of with thenCompose. A chained future would wrap failures in a
+        // CompletionException, and cancelling it would not cancel the poll.
         CompletableFuture<Response> result = new CompletableFuture<>();
         CompletableFuture<Optional<Value>> batched = own.pollBatcher.poll(lock, own.worker);
         result.whenComplete((answer, failure) -> batched.cancel(true));

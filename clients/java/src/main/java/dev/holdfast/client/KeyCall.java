@@ -37,8 +37,8 @@ final class KeyCall {
     private static final Duration EXPIRED_GRANT_RELEASE_TIMEOUT = Duration.ofSeconds(1);
 
     /**
-     * Limits the retries after unusable grants, which had already expired or were being handed over when they arrived.
-     * Once its wait is over, a call fails after this many.
+     * How many unusable leases a call may receive after its wait is over before it throws. A lease is unusable if it
+     * has already expired, or is being handed over, when the sidecar's response arrives.
      */
     private static final int MAX_UNUSABLE_GRANTS_AFTER_WAIT_ENDS = 3;
 
@@ -308,8 +308,9 @@ final class KeyCall {
                     && maxWait.compareTo(Duration.ZERO) > 0
                     && remainingWait().isZero()
                     && !awaitCompletion(call, PING_INTERVAL_FOR_CALL_WITH_TIMEOUT.multipliedBy(2))) {
-                // The call's timeout has passed. Leave the request running, and release its lease if one comes. If it
-                // were cancelled, the next request for the key would have to wait for the whole lockDelay again.
+                // The call's timeout has passed. Leave the request running, and release the key if it is granted later.
+                // The request may be waiting out the lock's lockDelay, which follows a holder's crash. If it were
+                // cancelled, the next request for the key would have to wait for that whole delay again.
                 call.thenAccept(late -> {
                     if (late instanceof Held held) {
                         release(held);

@@ -91,7 +91,8 @@ public final class Leader {
     }
 
     /**
-     * Makes the thread in {@link #run} poll the sidecar at once. That lets a standby notice that the client is closed.
+     * Wakes the thread in {@link #run} from its sleep between polls. A thread that is waiting for the leadership then
+     * notices at once that the client has been closed.
      */
     void wakeWorkerToPollNow() {
         latestWorker.wake();

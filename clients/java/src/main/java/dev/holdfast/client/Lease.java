@@ -34,8 +34,9 @@ public final class Lease implements AutoCloseable {
     private static final Logger LOG = System.getLogger(Lease.class.getName());
 
     /**
-     * Who set the interrupt flag of the work's thread first: this client, because the work had to stop, or the
-     * application before that. It is {@code NOBODY} until the work has to stop.
+     * Who interrupted the work's thread first, as determined when the work has to stop. It is {@code APPLICATION} if
+     * the application had already set the interrupt flag by then, and otherwise {@code CLIENT}. Until the work has to
+     * stop, it is {@code NOBODY}.
      */
     private enum InterruptSource {
         NOBODY,
@@ -111,9 +112,9 @@ public final class Lease implements AutoCloseable {
     private volatile long lastSidecarResponseAtNanos = System.nanoTime();
 
     /**
-     * The longest validity that the sidecar has granted so far, from which renewal intervals and margins are derived.
-     * The validity in the first response is not used alone, because it is short if the lease was close to expiry at
-     * that time.
+     * The longest validity that the sidecar has granted so far. It serves as an estimate of the lease duration, from
+     * which renewal intervals and margins are derived. The first response alone could underestimate that duration,
+     * because the lease may have been close to expiry at that time.
      */
     private volatile Duration longestGrantedValidity;
 
@@ -312,8 +313,9 @@ public final class Lease implements AutoCloseable {
     }
 
     /**
-     * Returns whether {@code maxHold} is the reason why this key was lost. Work stops shortly before its lease ends, and
-     * the sidecar reports the reason only afterwards, so this can block for half a lease. Call it before {@link #close}.
+     * Returns whether this key was lost because it was held for the lock's maximum time, {@code maxHold}. This can
+     * block for half a lease duration: the client stops the work shortly before the lease expires, but the sidecar
+     * reports the reason only after the expiry. Call it before {@link #close}.
      *
      * @throws HoldfastException if the sidecar does not respond
      * @hidden Only for Holdfast's provider for ShedLock.
@@ -421,8 +423,9 @@ public final class Lease implements AutoCloseable {
             InterruptSource cause = detachWorkThread();
             wasInterrupted = WorkLogger.isCausedByInterrupt(e);
             if (cause == InterruptSource.APPLICATION && wasInterrupted && !(e instanceof LeaseLostException)) {
-                // Restore the application's interrupt, because a LeaseLostException is about to replace the exception
-                // that reported it.
+                // The application has interrupted the work, which then threw an exception such as InterruptedException.
+                // A LeaseLostException is about to replace that exception, so set the interrupt flag again. Otherwise
+                // the interrupt would be lost.
                 Thread.currentThread().interrupt();
             }
             throwIfLostBeforeWorkEnded(e);

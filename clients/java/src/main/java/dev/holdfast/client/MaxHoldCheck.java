@@ -10,8 +10,9 @@ import java.util.concurrent.ExecutionException;
 import java.util.function.BiConsumer;
 
 /**
- * Determines whether the lock's {@code maxHold} limit is the reason why a key was lost. The client treats a lease as
- * lost shortly before it expires, and the sidecar reports the reason only afterwards, so the check waits for that.
+ * Determines whether a key was lost because it was held for the lock's maximum time, {@code maxHold}. The client treats
+ * a lease as lost shortly before it expires, but the sidecar reports the reason only after the expiry. So the check
+ * blocks until then.
  *
  * @param grant the sidecar's response that granted the key
  */

@@ -22,8 +22,9 @@ final class PodKeyLimiter {
     private static final int KEY_CAPACITY_RESERVED_FOR_PRIORITY_CALLS = 100;
 
     /**
-     * With this many cancellations of acquire requests in flight, the calls in the regular queue wait, and only those
-     * in the priority queue proceed.
+     * While this many acquire requests are being cancelled in the sidecar, only priority calls, such as
+     * {@code tryAcquire}, may proceed. Other calls wait, because a cancellation costs the sidecar more than an
+     * acquisition.
      */
     private static final int MAX_PENDING_CANCELLATIONS = 4;
 
@@ -115,8 +116,12 @@ final class PodKeyLimiter {
     }
 
     /**
-     * Adds a new call's keys to the count of waiting keys. Returns true if the call needs the part of the pod's key
-     * limit that is set aside for priority calls, and the keys of all calls together are within the whole limit.
+     * Adds a new call's keys to {@link #keyCountIncludingWaitingCalls}. Returns true if both of these hold:
+     *
+     * <ul>
+     *   <li>The call's keys fit only by using the part of the pod's key limit that is set aside for priority calls.
+     *   <li>The keys of all calls, including the waiting ones, are within the pod's whole limit.
+     * </ul>
      */
     private synchronized boolean countAsWaitingAndCheckIfPriorityCapacityIsNeeded(int keyCount) {
         keyCountIncludingWaitingCalls += keyCount;

@@ -97,7 +97,8 @@ final class PollBatcher {
             isClosed = workersByLock.isEmpty();
             if (isClosed) {
                 close = closeEventStream;
-                closeEventStream = null; // The reference would keep the HTTP client of a closed client alive.
+                // Drop the reference, so that the HTTP client can be garbage-collected after Holdfast.close.
+                closeEventStream = null;
             } else if (isBatching) {
                 enqueue(lock, worker, ",\"ended\":true");
             }

@@ -70,9 +70,9 @@ final class QueuedCall {
             Duration.ofMillis(100).toNanos();
 
     /**
-     * The minimum timeout for getting a permit from the client-side queue of probes or of final attempts. Both are
-     * acquire requests that do not wait for the key. They get this much time even if the call's timeout has already
-     * passed.
+     * The minimum time that a call waits for a permit of the {@link QueueKind#PROBE} or {@link QueueKind#FINAL_ATTEMPT}
+     * queue, even if its own timeout has already passed. Those two queues limit the acquire requests that do not wait
+     * for a held key.
      */
     private static final Duration MIN_TIMEOUT_TO_GET_QUEUE_PERMIT = Duration.ofSeconds(1);
 
@@ -152,11 +152,11 @@ final class QueuedCall {
     }
 
     /**
-     * Sends the call's request. If many calls are in flight, it first sends a non-waiting probe, and sends the waiting
-     * request only after a refusal. Only a limited number of probes run at once, so that renewals and releases never
-     * queue behind many acquisitions.
+     * Sends the call's acquire request. If many calls are in flight, it first sends a probe, which is an acquire
+     * request that does not wait. It then sends the waiting request only if the probe has not acquired the keys. Only a
+     * limited number of probes run at once, so that renewals and releases never queue behind many acquisitions.
      *
-     * @param isFinalAttempt whether this is a final attempt, for which the refusal of the probe is the result
+     * @param isFinalAttempt whether the call's wait has already ended, so that no waiting request follows the probe
      */
     private Result probeIfManyCallsInFlightThenSend(
             AcquireAttempt attempt, AcquireAttempt nonWaitingAttempt, boolean isFinalAttempt)
@@ -249,8 +249,9 @@ final class QueuedCall {
     }
 
     /**
-     * Sends one non-waiting request for a call whose wait ended in a queue, or reuses the refusal that another such
-     * call has just received. The call cannot simply fail, because only the sidecar knows whether the key is held.
+     * Makes the last attempt of a call whose wait ended while it was still in a client-side queue. The call cannot
+     * simply report the key as held, because only the sidecar knows that. So it sends one request that does not wait,
+     * or reuses the "key is held" response that another call's last attempt has just received.
      */
     private Result makeFinalAttemptAfterQueueTimeout(KeyQueue finalQueue, AcquireAttempt attempt)
             throws InterruptedException {

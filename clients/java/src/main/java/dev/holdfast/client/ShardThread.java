@@ -124,8 +124,8 @@ final class ShardThread {
     }
 
     /**
-     * Runs a task when this shard's thread has ended. Only the first call registers one, so that tasks do not pile up
-     * behind stuck work.
+     * Runs a task when this shard's thread has ended. All calls after the first are ignored. Otherwise each poll could
+     * add another task while the work is stuck.
      */
     void runWhenEnded(Runnable task) {
         if (!isEndCallbackRegistered) {

@@ -74,8 +74,9 @@ final class ShardThreadManager {
             Runnable pollAgain) {
         updateRunningShards(shardAssignment, sentAtNanos);
         shardAssignment.shards().forEach((number, assignedShard) -> {
-            // Earlier work for the same shard must end first. If the shard count has changed, so must the work of all
-            // shards under the old count, because any of them may overlap this one.
+            // Find the running threads that must end before this shard's work may start: an earlier thread of the same
+            // shard, and any thread that began under a different shard count. After a resize, any old shard may overlap
+            // this one.
             List<ShardThread> conflicting = runningThreads().stream()
                     .filter(worker ->
                             worker.shard().number() == number || worker.shard().of() != shardAssignment.shardCount())
@@ -126,7 +127,8 @@ final class ShardThreadManager {
     }
 
     /**
-     * Resigns the shards whose work does not run, so that their next owners need not wait for the validity to expire.
+     * Releases each assigned shard that has no running thread. Called during shutdown, so that the next owners need not
+     * wait for the leases of those shards to expire.
      */
     void resignShardsWhoseWorkIsNotRunning(ShardAssignment shardAssignment, long sentAtNanos) {
         shardAssignment.shards().forEach((number, assignedShard) -> {

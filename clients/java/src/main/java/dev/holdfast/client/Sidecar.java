@@ -58,9 +58,9 @@ interface Sidecar {
     CompletableFuture<Response> renew(String lock, Held held);
 
     /**
-     * Returns whether a key's lease is still held, or else why it has ended, without renewing it. The default is for
-     * the in-memory locks. They have no {@code maxHold}, so it always reports that the lease has ended for another
-     * reason.
+     * Queries whether a key's lease is still held, or else why it has ended, without renewing it. The default
+     * implementation serves the in-memory locks, which have no maximum hold time ({@code maxHold}). It always returns
+     * {@link Response.LeaseEnded} with the reason {@code OTHER}.
      */
     default CompletableFuture<Response> inspectLease(Held held) {
         return CompletableFuture.completedFuture(new Response.LeaseEnded(Response.LeaseEnded.Reason.OTHER));
@@ -129,9 +129,11 @@ interface Sidecar {
         static final String WAIT_ONLY_IF_RENEWAL_IS_OVERDUE = "overdue";
 
         /**
-         * Returns options that wait until the holder renews the key, releases it or turns out to have crashed. Use the
-         * result, with its request ID, for all retries of one request. A restarted sidecar may resume a lease whose
-         * response never arrived, and a retry with a new ID would mistake that lease for another process's.
+         * Returns options that wait until the holder renews the key, releases it or turns out to have crashed.
+         *
+         * <p>The result has a new request ID, so reuse it for all retries of one request. The sidecar may have granted
+         * the key and restarted before it could respond. It then resumes that lease, and a retry with another ID would
+         * find the key held, as if by another process.
          */
         static WaitOptions waitingUntilHolderRenews() {
             return new WaitOptions(Duration.ZERO, WAIT_UNTIL_HOLDER_RENEWS_OR_VANISHES, newRequestId(), false);

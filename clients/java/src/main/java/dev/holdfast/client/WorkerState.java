@@ -14,7 +14,8 @@ import java.util.function.Supplier;
 
 /**
  * The state of one worker, which is one call of {@link Leader#run} or {@link ShardedLock#run}: its ID, its open leases,
- * and the settings that its polls have returned. The sidecar gives each term to one worker of its pod. Thread-safe.
+ * and the settings that its polls have returned. The ID lets the sidecar give a leadership or a shard to exactly one of
+ * the workers in its pod. Thread-safe.
  */
 final class WorkerState {
 
