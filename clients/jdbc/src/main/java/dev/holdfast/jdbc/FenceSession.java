@@ -24,8 +24,8 @@ abstract sealed class FenceSession permits PostgresSession, MySqlSession, H2Sess
     static final long NO_TOKEN = Long.MIN_VALUE;
 
     /**
-     * How many times storing a new token may time out on the row lock of the previous holder's transactions before it
-     * fails.
+     * The number of lock timeouts after which a new holder gives up storing its token. Such a timeout occurs while a
+     * transaction of the previous holder locks the token's row.
      */
     private static final int MAX_ROW_LOCK_TIMEOUTS_WHEN_STORING_TOKEN = 2;
 
@@ -177,14 +177,15 @@ abstract sealed class FenceSession permits PostgresSession, MySqlSession, H2Sess
     }
 
     /**
-     * Throws if this connection cannot fence a transaction that the application itself begins and commits. Called
-     * before guarded work turns auto-commit off.
+     * Throws if fencing tokens cannot be enforced on this connection for a transaction that the application itself
+     * begins and commits. Called before work inside {@code FencedDataSource.run} turns auto-commit off.
      */
     void requireCanFenceApplicationManagedTransaction() throws SQLException {}
 
     /**
-     * Throws if this connection cannot fence a transaction that something else may commit, such as a JTA transaction
-     * manager. Called before the first guarded statement if auto-commit was already off.
+     * Throws if fencing tokens cannot be enforced on this connection for a transaction that is committed externally, as
+     * by a JTA transaction manager. Called if auto-commit was already off, before the transaction's first statement
+     * inside {@code FencedDataSource.run}.
      */
     void requireCanFenceExternallyManagedTransaction() throws SQLException {}
 

@@ -171,8 +171,9 @@ final class FencedConnection {
         private final String preparedSql;
 
         /**
-         * The SQL of the pending batch. It is validated again at execution, because SQL that was added before
-         * {@link FencedDataSource#run} began has not been checked for statements that commit.
+         * The SQL of the pending batch, kept so that it can be checked at execution for statements that would commit
+         * without a token check. The check in {@code addBatch} is not enough, because it is skipped for SQL that is
+         * added before {@link FencedDataSource#run} begins.
          */
         private final List<String> batchSql = new ArrayList<>();
 

@@ -30,8 +30,9 @@ final class HeldConnections {
     }
 
     /**
-     * Returns the current thread's connections if they all point to the same database. Otherwise returns none, because
-     * only a new connection reveals which database the application has selected.
+     * Returns the current thread's connections if they all point to the same database, and otherwise an empty list.
+     * With a routing DataSource they can point to different ones, and then only a new connection reveals which database
+     * the application has currently selected.
      */
     List<HeldConnection> forCurrentThreadIfAllUseSameDatabase() {
         List<HeldConnection> all = forCurrentThread();

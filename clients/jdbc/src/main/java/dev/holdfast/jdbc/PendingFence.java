@@ -6,7 +6,11 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.function.BooleanSupplier;
 
-/** A fence whose token is yet to be stored, with a live check of whether this process still holds the lock. */
+/**
+ * A {@link Fence} (a lock name and its fencing token) whose token has yet to be stored in the database.
+ *
+ * @param isLockHeld checks whether this process still holds the lock
+ */
 record PendingFence(Fence fence, BooleanSupplier isLockHeld) {
 
     /** Whether the list has a fence with the same lock name and token, in any table. */

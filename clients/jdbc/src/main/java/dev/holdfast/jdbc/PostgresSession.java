@@ -42,9 +42,12 @@ final class PostgresSession extends FenceSession {
     /**
      * Checks the token and takes a shared lock on its row. Returns no row if the check fails.
      *
-     * <p>It also takes the advisory lock by which {@link #handleRowLockedByPreviousHolder} finds this session, and sets the flag
-     * that {@link #mayHaveLeftoverTransaction} reads. The {@code to_regclass} condition fails if this transaction sees
-     * a different fence table than {@link #resolveTable} found, because the next holder might use that one.
+     * <p>It also takes the advisory lock by which {@link #handleRowLockedByPreviousHolder} finds this session, and sets
+     * the flag that {@link #mayHaveLeftoverTransaction} reads.
+     *
+     * <p>The {@code to_regclass} condition applies only to the default table name, {@code fence}. It fails the check if
+     * this transaction's {@code search_path} resolves that name to a different table than {@link #resolveTable} found.
+     * The next holder might store its token in that other table, where this check would miss it.
      */
     private static final String VERIFY_AND_LOCK_TOKEN_SQL = """
             SELECT pg_advisory_xact_lock_shared(?), set_config('holdfast.locked', 'on', true)

@@ -60,7 +60,8 @@ record ThreadFences(List<Fence> fences, List<PendingFence> tokensToConfirmOnNewC
         } catch (StaleTokenException | SQLTransientException e) {
             throw e;
         } catch (SQLException e) {
-            // The connection may point to a replica. If a token is missing there, its first use reports that.
+            // Ignore the failure, because the connection may point to a read-only replica. If that server lacks a
+            // token, the check at the connection's first use throws.
             return NONE.withFences(fences);
         }
         List<Fence> kept = new ArrayList<>(stored);

@@ -6,8 +6,9 @@ import java.sql.SQLNonTransientException;
 import java.util.function.BooleanSupplier;
 
 /**
- * Stores the fencing token of a new holder, in a separate transaction before the work starts. If the work's own
- * transaction stored it, a previous holder could still commit changes that this transaction does not see.
+ * Stores the fencing token of a new holder, and commits it in a separate transaction before the work starts. If the
+ * work's own transaction stored the token, a previous holder could still commit after that transaction has begun, and
+ * the work would not see those changes.
  *
  * <p>Transactions of the previous holder that have passed their token check hold a lock on the token's row. They get a
  * short time to commit. After that, their sessions are terminated if the database allows it, because their process may

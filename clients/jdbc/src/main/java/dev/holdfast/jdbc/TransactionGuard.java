@@ -61,8 +61,8 @@ final class TransactionGuard {
     private boolean isReplicaLagCheckDoneOrUnneeded;
 
     /**
-     * Whether this externally managed transaction has passed the check that the database can fence it, which an XA
-     * transaction in MySQL fails.
+     * Whether the current externally managed transaction has passed
+     * {@link FenceSession#requireCanFenceExternallyManagedTransaction}, which rejects XA transactions in MySQL.
      */
     private boolean isExternalTransactionValidated;
 
@@ -70,8 +70,9 @@ final class TransactionGuard {
     private boolean isExternalTransactionKnownWritable;
 
     /**
-     * Whether this transaction may contain a savepoint or a change of the current schema. Those are made through
-     * methods of the connection, so they do not count as statements.
+     * Whether this transaction may contain a savepoint or a change of the current schema. A commit or rollback affects
+     * those too. But they are made through methods of the connection instead of statements, so they do not set
+     * {@link #hasTransactionBegun}.
      */
     private boolean hasSavepointOrSchemaSwitch;
 
@@ -97,7 +98,8 @@ final class TransactionGuard {
         boolean wasOn = connection.getAutoCommit();
         if (on && !wasOn) { // Enabling auto-commit commits the open transaction.
             if (!hasTransactionEndedSinceSetAutoCommit) {
-                markTransactionBegun(); // The transaction may contain only a COPY, which uses no JDBC statement.
+                // Even if no statement was seen, the application may have written through the driver's COPY API.
+                markTransactionBegun();
             }
             verifyTokensBeforeCommit();
         } else if (!on && wasOn && !currentFences.get().isEmpty()) {
@@ -111,7 +113,8 @@ final class TransactionGuard {
 
     void beforeCommit() throws SQLException {
         if (!connection.getAutoCommit()) {
-            markTransactionBegun(); // The transaction may contain only a COPY, which uses no JDBC statement.
+            // Even if no statement was seen, the application may have written through the driver's COPY API.
+            markTransactionBegun();
             verifyTokensBeforeCommit();
         }
     }
@@ -137,8 +140,8 @@ final class TransactionGuard {
         try {
             connection.rollback();
         } catch (SQLException refused) {
-            // The rollback fails in a JTA transaction, which the transaction manager commits after the close. So this
-            // is the last chance to check the tokens.
+            // A JTA connection refuses the rollback, and its transaction manager commits after the close, without going
+            // through this wrapper. So this is the last chance to check the tokens.
             if (isTransactionManagedByApplication && !connection.isClosed()) {
                 verifyAndLockTokens(fences);
             }
@@ -205,7 +208,9 @@ final class TransactionGuard {
             beforeStatement(isSetupOnly);
             return call.run();
         }
-        resetTransactionState(); // Auto-commit is on, so an externally managed transaction has ended without notice.
+        // Auto-commit is on, so no transaction is open. A transaction manager may have ended one on the underlying
+        // connection, without this wrapper noticing.
+        resetTransactionState();
         List<Fence> threadFences = currentFences.get();
         return threadFences.isEmpty()
                 ? call.run()
