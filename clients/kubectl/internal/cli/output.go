@@ -86,8 +86,8 @@ func (o *OutputFlags) selectPrinter() error {
 
 var jsonNextFieldPattern = regexp.MustCompile(`"next":"(?:[^"\\]|\\.)*"`)
 
-// Print writes a value in the chosen format, with the field names of its JSON encoding. It inserts the user's
-// connection flags into the suggested command in each "next" field.
+// Print writes a value in the format chosen with -o, with the field names of its JSON encoding. A field named "next"
+// suggests a kubectl command to run, so Print inserts the user's connection flags, such as --context, into it.
 func (o *OutputFlags) Print(value map[string]any) error {
 	content, err := json.Marshal(value)
 	if err != nil {

@@ -139,7 +139,8 @@ func (s *Session) ForEachLock(ctx context.Context, selector *LabelSelector, name
 		for _, lock := range selector.FilterLocks(all.Locks) {
 			names = append(names, lock.String())
 		}
-		if len(names) == 0 { // Fail, because exit code 0 of pause guarantees that locks are paused.
+		// Fail if no lock matches. Otherwise the command "pause" would exit with code 0 without pausing anything.
+		if len(names) == 0 {
 			return fmt.Errorf("no lock in %s matches %v", all.ScopeDescription(), selector)
 		}
 	}
