@@ -101,8 +101,9 @@ func (a API) SetSidecarImage(pod Pod, image TargetImage, dryRun bool) error {
 // A TargetImage is the image that an upgrade gives to a pod's sidecar.
 type TargetImage struct {
 	Name string
-	// CannotResumeLeases is whether the image is unable to resume saved leases. The running sidecar is then told to
-	// hand its leases over, because they would otherwise have no holder until they expire.
+	// CannotResumeLeases is whether a sidecar of this image cannot take over the leases that the running sidecar saves
+	// for its restart. The running sidecar is then told to hand its locks over to other pods. Otherwise they would have
+	// no holder until the leases expire.
 	CannotResumeLeases bool
 }
 
@@ -139,9 +140,10 @@ func (a API) RequestHandOver(holder Pod, lock, successor string) error {
 	return a.setResignAnnotation(holder, lock, holder.FencingToken(lock)+" "+successor)
 }
 
-// RemoveHandOverRequest removes the annotation that RequestHandOver has written on the former holder's pod. While that
-// annotation exists, the operator treats the successor that it names as already tried, and does not hand the lock to
-// that pod in a rollout. Only the name is compared, so this would also exclude a recreated StatefulSet pod.
+// RemoveHandOverRequest removes the annotation that RequestHandOver has written on the former holder's pod. The
+// annotation names a successor. As long as it exists, the operator assumes that a hand-over to that pod was already
+// tried, and does not choose it in a rollout. The operator compares only pod names, so a leftover annotation would also
+// exclude a recreated StatefulSet pod.
 func (a API) RemoveHandOverRequest(pod Pod, lock string) error {
 	return a.setResignAnnotation(pod, lock, nil)
 }

@@ -63,7 +63,7 @@ func Connect(ctx context.Context, config *rest.Config) (API, error) {
 	config = rest.CopyConfig(config)
 	config.NegotiatedSerializer = scheme.Codecs.WithoutConversion()
 	config.UserAgent = "kubectl-holdfast"
-	config.WarningHandler = rest.NoWarnings{} // Any warnings would be about dry-run pods.
+	config.WarningHandler = rest.NoWarnings{} // Hide API server warnings, which would only concern dry-run pods.
 	config.QPS = -1                           // The commands limit their own concurrency.
 	client, err := rest.UnversionedRESTClientFor(config)
 	api := API{ctx: ctx, config: config, client: client}

@@ -134,8 +134,9 @@ func (a API) RereadLock(lock Lock) (Lock, error) {
 func (a API) SetSuspend(lock Lock, suspend bool) (Lock, error) {
 	spec := Object{"suspend": nil}
 	if suspend && lock.fluxWouldEndPause() {
-		// Flux would remove spec.suspend, so become its field manager. That takes a server-side apply, because a patch
-		// that changes nothing gains no ownership. The UID keeps the apply from recreating a deleted lock.
+		// spec.suspend is already set, but Flux would remove it, because Flux discards fields that only kubectl
+		// manages. So make this plugin a field manager of it. That takes a server-side apply, because a patch that
+		// changes nothing gains no ownership. The UID keeps the apply from recreating a deleted lock.
 		metadata := Object{"name": lock.Metadata.Name, "uid": lock.Metadata.UID}
 		manifest := Object{"apiVersion": "holdfast.dev/v1alpha1", "kind": LockKind, "metadata": metadata, "spec": Object{"suspend": true}}
 		return mutate[Lock](a, a.newPatchRequest(holdfastAPIPath, lockResource, lock.Metadata).Param("force", "true"), applyPatch, manifest, false)

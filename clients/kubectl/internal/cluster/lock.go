@@ -159,9 +159,9 @@ func (l Lock) degradedPods() []string {
 	return strings.Split(names, ", ")
 }
 
-// ExpectsAppToPoll reports whether an application must poll its sidecar to use this lock, so that a pod whose
-// application has never polled counts as idle. It returns false if the lock has a Service, a readiness gate or
-// spec.keepIdleHolder.
+// ExpectsAppToPoll reports whether an application must poll its sidecar to use this lock. If so, a pod whose
+// application has never polled counts as idle. It returns false if the application can work without polling: when a
+// Service or a readiness gate routes traffic to the holder, or when spec.keepIdleHolder is set.
 func (l Lock) ExpectsAppToPoll() bool {
 	return !l.HasServiceOrReadinessGate() && !l.Spec.KeepIdleHolder
 }
