@@ -12,13 +12,15 @@ import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Batches the renewals and polls of one engine into one task, and thereby into one call to each Redis node. A call
- * costs a node several times as much as a request within it.
+ * Batches the lease renewals and the waiters' polls of one lock engine. A batch runs as one engine task, and so needs
+ * only one call to each Redis node. That saves load, because a call costs a node several times as much as one more
+ * request within a call.
  *
- * <p>Each lease and each waiter keeps its own timer, and has its own {@link BatchableTask}. When a timer fires, its owner
- * starts a batch, which also includes the renewals and polls that are nearly due. They are then due together the next
- * time. This class only moves work earlier, sets no timer, and changes nothing if there is only one lease or waiter.
- * Safety does not depend on it, because each lease still has its own requests and acknowledgements.
+ * <p>Each lease and each waiter keeps its own timer, and has its own {@link BatchableTask}. When a timer fires, that
+ * lease or waiter starts a batch, which also includes the other renewals and polls that are nearly due. All of them
+ * schedule their next run from the batch's start, so they can share the next batch too. This class only moves work
+ * earlier, sets no timer, and changes nothing if there is only one lease or waiter. Safety does not depend on it,
+ * because each lease still has its own requests and acknowledgements.
  *
  * <p>Only engine tasks call its methods.
  */
@@ -33,15 +35,15 @@ final class RequestBatcher {
     /**
      * Limits how early a renewal or a poll may run to join a batch: by at most its period divided by this number.
      *
-     * <p>The number must be greater than 3. A missed renewal is retried only on nodes whose last acknowledgement is
-     * older than one period. If a renewal ran a third of a period early, the first retry would come too soon for that
-     * check, and would skip the node that missed it.
+     * <p>The number must be greater than 3. The first retry of a renewal follows a third of a period after it, and goes
+     * only to the Redis nodes whose last acknowledgement is more than one period old. If the renewal had run a third of
+     * a period early, a node that missed it would not meet that condition yet, and would get no retry then.
      */
     private static final int EARLY_RUN_LIMIT_DIVISOR = 4;
 
     /**
-     * The value that stands for the period of a poll, because only renewals have a fixed period. It is also the key in
-     * {@link #groupsByPeriod} for the tasks that may join any batch, whatever its period.
+     * A sentinel period with two uses. It is the period of every poll, because only renewals have a fixed period. It is
+     * also the key in {@link #groupsByPeriod} for the tasks that may join a batch of any period.
      */
     private static final long ANY_PERIOD = 0;
 
@@ -140,11 +142,11 @@ final class RequestBatcher {
         }
 
         /**
-         * Schedules the next renewal, which a batch may include shortly before it is due.
+         * Schedules the lease's next renewal. The renewal may run a little early, to join another task's batch.
          *
-         * <p>All renewals of a lease together may run at most a quarter of one interval ahead of schedule. The reason
-         * is that contenders, including those of earlier versions, may estimate the time of a holder's last renewal
-         * from the number of renewals (see {@link RenewalTime}).
+         * <p>Early runs add up, and their total for one lease is limited to a quarter of the interval. The reason is
+         * that contenders, including those of earlier versions, may estimate the time of a holder's last renewal from
+         * the number of renewals (see {@link RenewalTime}).
          *
          * <p>A renewal normally joins only a batch with the same interval, so that those leases stay due together. It
          * may join any batch if no other renewal in its last batch had the same interval.

@@ -10,9 +10,9 @@ import java.util.TreeMap;
 import java.util.function.Consumer;
 
 /**
- * A presence list that is stored on all Redis nodes, in which processes register entries with a TTL. If two processes
- * write at the same time, at least one reads the other's entry. No lease depends on a roster. Thread-safe, and never
- * blocks.
+ * A membership list that is stored on all Redis nodes. Each process registers itself by writing an entry with a TTL,
+ * and reads the list in the same request. If two processes register at the same time, at least one sees the other's
+ * entry. The safety of leases does not depend on a roster. Thread-safe, and never blocks.
  *
  * @hidden
  */
@@ -38,8 +38,8 @@ public final class Roster implements AutoCloseable {
     }
 
     /**
-     * Writes this process's entry, and reads all entries from a quorum of nodes. Nodes may differ, so the result may have
-     * several entries of one process.
+     * Writes this process's entry, and reads all entries from a quorum of nodes. The result is the union of their
+     * replies. It may contain several versions of one process's entry, because a node may have missed a write.
      *
      * @param entry the entry, whose first word names the process; empty to read only
      * @param stays the entry's TTL; at most half an hour

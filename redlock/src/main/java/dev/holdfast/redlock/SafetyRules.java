@@ -30,8 +30,9 @@ class SafetyRules {
     }
 
     /**
-     * An acknowledgement is valid from when its request was sent. That is before any contender can see the record and
-     * start timing it.
+     * Returns when the validity of a Redis node's acknowledgement of a lease begins: when the request was sent, not
+     * when the reply arrived. No contender can see the new lock record before that time, so the holder starts timing
+     * the lease before any contender does.
      */
     Tick acknowledgementValidFrom(Tick sent, Tick received) {
         return sent;
@@ -100,8 +101,9 @@ class SafetyRules {
     }
 
     /**
-     * Returns the nanoseconds until a lease expires early for the process's announced exit. Earlier acknowledgements do
-     * not count beyond that time, because a later renewal has written a shorter lease to the nodes.
+     * Returns the nanoseconds until {@code expiry}, the time to which a lease was shortened because this process is
+     * about to exit. The lease ends then even if older acknowledgements are valid for longer, because a later renewal
+     * has written the shorter duration to the Redis nodes.
      */
     long nanosUntilExpiryForProcessExit(Tick expiry, Tick now) {
         return -now.mostSince(expiry);
@@ -131,7 +133,11 @@ class SafetyRules {
         return Math.max(largestSeen + 1, wallMicros < MIN_IMPLAUSIBLE_WALL_CLOCK_MICROS ? wallMicros : 0);
     }
 
-    /** Every change of the record restarts the timing of its lease, from when the reply with that change arrives. */
+    /**
+     * Updates a contender's observation of a lock record on one Redis node. A lease counts as expired once its record
+     * has stayed unchanged for the lease duration. Any change therefore restarts that timer, at the time when the reply
+     * with the change arrived.
+     */
     Observation updateObservation(@Nullable Observation earlier, LockRecord record, Tick receivedAt) {
         return earlier != null && earlier.record().equals(record) ? earlier : new Observation(record, receivedAt);
     }
@@ -175,7 +181,8 @@ class SafetyRules {
 
     /**
      * How many other nodes must report their greatest fencing token before a node that lost its data may vote again.
-     * The number ensures that at least one of them knows each committed token.
+     * Each token that a client has received is stored on a quorum, and any set of this many nodes overlaps every
+     * quorum.
      */
     int nodeReadsNeededForTokenFloor(int nodes) {
         return nodes - quorum(nodes) + 1;
@@ -196,10 +203,10 @@ class SafetyRules {
     }
 
     /**
-     * Returns how many microseconds ahead of the wall clock a node's fencing tokens restart after a shortened
-     * quarantine. The lead equals the time that was skipped, so as much clock skew is tolerated as after a full
-     * quarantine. It must not be greater, or the next quarantine could end before the clocks have caught up with the
-     * tokens.
+     * Returns how many microseconds to add to the wall clock when a Redis node restarts its fencing tokens from that
+     * clock after a data loss. The result is the time by which the node's quarantine was shortened, so that as much
+     * clock skew is tolerated as after a full quarantine. It must not be greater, or the wall clocks could still be
+     * behind these tokens when the next quarantine ends.
      */
     long tokenFloorLeadOverWallClockMicros(long elapsedQuarantineNanos, long maxLeaseNanos) {
         return Math.max(0, maxLeaseNanos - elapsedQuarantineNanos) / 1000;
@@ -216,8 +223,8 @@ class SafetyRules {
     // The rules for resuming a saved lease. LeaseResumption explains why they are sufficient.
 
     /**
-     * A saved lease is resumed only on the nodes for which it was saved, because acknowledgements of other nodes
-     * protect nothing on these.
+     * Whether a lease was saved for the Redis nodes that this process uses. Only then may it be resumed, because
+     * acknowledgements from other nodes do not keep the current nodes from granting the lock to another process.
      */
     boolean isSavedForSameNodes(String savedFingerprint, String currentFingerprint) {
         return savedFingerprint.equals(currentFingerprint);
@@ -225,16 +232,17 @@ class SafetyRules {
 
     /**
      * An acknowledgement is restored from the lease file unchanged. It keeps its timestamp, so that a restart does not
-     * extend the lease. It also keeps its server, so that it can be cancelled if that server turns out to have been
-     * replaced.
+     * extend the lease. It also keeps the identity of the Redis server that sent it, so that it can be discarded if
+     * that server turns out to have been replaced.
      */
     Acknowledgement restoreAcknowledgement(Acknowledgement saved, Tick now) {
         return saved;
     }
 
     /**
-     * Backdates an acknowledgement before it is saved, so that it ends no later than the lease's early expiry for the
-     * process's exit. That expiry is not saved itself, so the next process would otherwise hold the lease too long.
+     * Backdates an acknowledgement before it is saved, so that its validity ends no later than {@code expiry}. That is
+     * the time to which the lease was shortened because this process is about to exit. The lease file has no field for
+     * that time, so a process that resumes the lease would otherwise hold it too long.
      */
     Acknowledgement backdateAcknowledgementToExpiry(Acknowledgement real, Tick expiry) {
         return new Acknowledgement(
@@ -276,16 +284,17 @@ class SafetyRules {
     // The rules for external nodes. Membership explains how they work together.
 
     /**
-     * How many voting servers must list a new server as a member before it replaces the old one. Every quorum that
-     * includes the old server then also includes a server that knows of the replacement.
+     * How many voting Redis servers must list a new server as a member before it may replace the old server at its node
+     * index. With this many, every quorum that includes the old server also includes a server that knows of the
+     * replacement.
      */
     int votersNeededToReplaceServer(int nodes) {
         return nodes - quorum(nodes) + 1;
     }
 
     /**
-     * A new server's quarantine starts only when enough voters have recorded it, because until then the old server may
-     * still be part of a quorum.
+     * Returns when the quarantine of a replacement Redis server starts: at {@code recordedAt}, when enough voting
+     * servers have listed it as a member. Until then, the old server may still be part of a quorum that grants leases.
      */
     Tick replacementQuarantineStart(Tick lostAt, Tick recordedAt) {
         return recordedAt;
@@ -318,8 +327,9 @@ class SafetyRules {
     }
 
     /**
-     * Whether a server has been replaced, so that its votes must not count. That is the case if another server lists a
-     * different member for its node index, with the same or a later membership epoch.
+     * Whether a Redis server has been replaced, so that its votes must not count. That is the case if another voter
+     * lists a different member for the server's node index, and that entry's epoch (version number) is at least that of
+     * the server's own entry.
      */
     boolean isReplaced(Member server, Member memberListedByOtherVoter) {
         return memberListedByOtherVoter.turn() >= server.turn() && !memberListedByOtherVoter.equals(server);
@@ -352,8 +362,9 @@ class SafetyRules {
     }
 
     /**
-     * A vote must come from the server that was probed. The probe and the vote use different connections, which may
-     * have reached different servers.
+     * Whether a vote came from the Redis server that was probed, by comparing their generations (the ids of a server
+     * and its data). Only then may the vote count. The probe and the vote use different connections, which may have
+     * reached different servers behind one address.
      */
     boolean isSameServer(String probedGeneration, String votingGeneration) {
         return probedGeneration.equals(votingGeneration);

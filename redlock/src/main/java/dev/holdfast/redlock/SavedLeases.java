@@ -64,7 +64,10 @@ public final class SavedLeases implements AutoCloseable {
     /** A lease that was loaded from an earlier process's file, and its entry in this process's file. */
     record LoadedLease(SavedLease lease, LeaseFile.FileEntry fileEntry) {}
 
-    /** Copies the records of an earlier file into a new one, so that they also outlive this process. */
+    /**
+     * Creates the store, and copies the leases that an earlier process saved into this process's file. They can then
+     * still be resumed if this process dies too.
+     */
     SavedLeases(List<byte[]> earlier, LeaseFile file, Closeable directoryLock) {
         this.file = file;
         this.directoryLock = directoryLock;

@@ -20,16 +20,18 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 
 /**
- * Fixed-size storage for a {@link LeaseFile} in a directory that other programs use too, such as {@code /dev/shm}. They
- * may fill the directory, and delete, truncate or replace the file. The next process then reads nothing, because an
- * outdated state could revive a released lease. This guards against accidents, not against forgery. Not thread-safe.
+ * Fixed-size storage for a {@link LeaseFile} in a directory that other programs use too, such as {@code /dev/shm}.
+ * Those programs may fill the directory, and delete, truncate or replace the file. The next process ignores a file that
+ * they have changed, because outdated content could revive a released lease. This guards against accidents, not against
+ * forgery. Not thread-safe.
  *
  * <pre>
  * header: inode (8) latest ctime (8) file size (4) content length (4) hash before (8) and after (8) the last write
  * </pre>
  *
- * <p>The hash proves that the content is a state that the writer once had. The inode and the ctime, which no program
- * can set, prove that it is the latest state: a copy either has another inode, or was written back later.
+ * <p>The hash proves that the content is a state that the writer once had. The inode number and the ctime (inode change
+ * time), which no program can set, prove that it is the latest state. An old copy that replaces the file has another
+ * inode, and one that is written into the file leaves a ctime later than the header allows.
  *
  * <p>The content is kept on the heap, and each change is written through. With a memory-mapped file, a truncation would
  * raise SIGBUS. The class uses {@link RandomAccessFile}, because an interrupt of the calling thread closes a channel.

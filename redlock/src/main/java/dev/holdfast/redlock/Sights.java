@@ -126,7 +126,8 @@ public final class Sights {
      * <ul>
      *   <li>Another voter, which has not itself been replaced, still lists an earlier server at this node index.
      *   <li>So few servers vote that the node set must start anew, and some server does not list this one. No process
-     *       may add the missing entry, because none can know whether that server would have accepted a different one.
+     *       may add the missing entry, because none can know whether the server that lacks it would have accepted a
+     *       different member.
      * </ul>
      */
     private boolean isMembershipUnconfirmed(Voter server) {
@@ -152,8 +153,8 @@ public final class Sights {
     }
 
     /**
-     * Whether enough voting servers list this server as a member. Any server that does not list it has then only missed
-     * the update.
+     * Whether enough other voting Redis servers list this server as a member of the node set, and none shows it as
+     * replaced. If so, a member list that lacks this server is merely out of date.
      */
     boolean isMembershipConfirmed(Voter server) {
         long records = otherVoters(server)
@@ -185,7 +186,10 @@ public final class Sights {
         return voters >= rules.votersNeededToReplaceServer(probeResults.size());
     }
 
-    /** Whether some process has recently used a different server for this node index. */
+    /**
+     * Whether some process has recently reached a different Redis server at this node index than this process does. The
+     * servers record such use in their member lists, so that a server that is in use is not replaced.
+     */
     boolean isInUseByAnotherServer(int nodeIndex) {
         String generation = probeResultAt(nodeIndex).generation();
         return resultsWithResponse()

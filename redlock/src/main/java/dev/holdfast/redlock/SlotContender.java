@@ -265,8 +265,9 @@ final class SlotContender {
     }
 
     /**
-     * Tries to acquire the lock if too few nodes have responded to a lower-priority waiter's first poll. Polls report
-     * no errors, so only a failed attempt tells the listener that there is no quorum.
+     * Makes an attempt to acquire the lock if too few Redis nodes have responded to this contender's first poll. A
+     * contender with a lower priority starts with a poll instead of an attempt. Polls report no errors, so without a
+     * failed attempt its listener would not learn that there is no quorum.
      */
     private void tryAcquireIfPollGotNoQuorum() {
         if (state == State.WAITING
@@ -291,8 +292,8 @@ final class SlotContender {
     }
 
     /**
-     * Starts an attempt, when {@link AttemptLimiter} has room for it. Returns false if the contender was cancelled
-     * instead.
+     * Starts an attempt to acquire the lock. {@link AttemptLimiter} calls this once its limit allows another attempt.
+     * Returns false, and starts none, if the contender has finished or may no longer acquire locks.
      */
     private boolean startAttempt() {
         if (state == State.FINISHED || !claimRegistry.mayAcquire()) {
@@ -525,8 +526,9 @@ final class SlotContender {
     }
 
     /**
-     * Whether the refusal may be caused by failed attempts instead of a real holder. With one node down, two contenders
-     * can split the votes. After an outage, even a quorum can still show a failed attempt.
+     * Whether the lock may have been refused only because of failed attempts, although no process holds it. That can
+     * happen in two cases. With a Redis node down, two contenders can split the remaining votes. And after an outage of
+     * most nodes, a failed attempt's record can remain on a quorum, where it looks like a holder that does not renew.
      */
     private boolean isPossiblySpuriousRefusal(Acquisition refusal) {
         return switch (refusal) {
@@ -561,7 +563,8 @@ final class SlotContender {
         }
         if (!isAcquired) {
             contenderContext.removeCloseHandler(onEngineClosed);
-            // A contender that never started must not replace cached observations with its empty watch.
+            // Cache what this contender has seen of the lock, for later contenders. One that never started has seen
+            // nothing, and must not overwrite the cached observations.
             if (hasStarted) {
                 contenderContext.cacheWatchUnlessLockIsFree(slotName, recordWatch);
             }

@@ -84,7 +84,10 @@ public enum Standing {
         return arrivedAt + (long) (totalQueueOffsetSteps(preference) * QUEUE_OFFSET_STEP_MICROS);
     }
 
-    /** Returns a queue position that is behind all waiters with a higher priority, and ahead of all others. */
+    /**
+     * Returns the queue position that separates this priority from the higher ones, at the given wall time. Waiters
+     * with a higher priority are ahead of that position, and all other waiters are behind it.
+     */
     long queuePositionBehindHigherPriorities(long wallMicros) {
         long ahead = switch (this) {
             case DEGRADED -> 4 * QUEUE_OFFSET_STEP_MICROS;
@@ -102,7 +105,10 @@ public enum Standing {
         return place < FAILING.queuePositionBehindHigherPriorities(wallMicros);
     }
 
-    /** Returns the nanoseconds for which a waiter leaves a free lock to the waiters ahead of it, which may be gone. */
+    /**
+     * Returns the nanoseconds for which a waiter with this priority and preference rank delays its attempt on a free
+     * lock, so that preferred waiters go first. The delay is limited, because those waiters may be gone.
+     */
     long headStartForPreferredWaitersNanos(int preference) {
         return (long) (totalQueueOffsetSteps(preference) * HEAD_START_PER_STEP_NANOS);
     }

@@ -27,7 +27,8 @@ sealed interface WaitMode {
     record Forever() implements WaitMode {}
 
     /**
-     * A try-lock: the contender waits only while the holder seems to have crashed, which it shows by not renewing.
+     * A try-lock that can take over from a crashed holder. The contender waits for the holder's lease to expire, but
+     * gives up as soon as it sees that the holder is alive, for example from a renewal.
      *
      * @param onlyIfOverdue whether the contender gives up at once if the holder's lease is unexpired by the wall clock
      */
@@ -43,7 +44,10 @@ sealed interface WaitMode {
         return wait.isPositive() ? new Timed(wait.toNanos()) : new NoWait();
     }
 
-    /** The timeout in nanoseconds; {@code Long.MAX_VALUE} if there is none, or if it depends on the first attempt. */
+    /**
+     * The timeout in nanoseconds. It is {@code Long.MAX_VALUE} for an unlimited wait, and also for
+     * {@link WhileHolderSeemsCrashed}, whose timeout is computed only after the first attempt has been refused.
+     */
     default long timeoutNanos() {
         return switch (this) {
             case NoWait() -> 0;

@@ -205,8 +205,9 @@ sealed interface WaitPolicy {
         }
 
         /**
-         * Waits for a whole lease plus one poll interval after a split vote, and otherwise not at all. With one of
-         * three nodes down, two contenders may each get one vote. If both gave up, neither would get the free lock.
+         * Returns a whole lease plus one poll interval if the last attempt ended in a split vote, and otherwise 0. With
+         * one of three Redis nodes down, two contenders may each get one vote. If both gave up at once, neither would
+         * get the free lock.
          */
         @Override
         long timeoutNanosIfExpiryUnknown(Acquisition lastRefusal) {
@@ -234,8 +235,9 @@ sealed interface WaitPolicy {
         }
 
         /**
-         * Whether the holder's lease is unexpired by the wall clock. Only the first observation of a holder counts,
-         * because a local clock that is behind would later make a crashed holder's lease look unexpired.
+         * Whether the holder's lease is unexpired by the wall clock. Always false once this wait has recorded a holder.
+         * A later check could be wrong, because a local clock that is behind would make a crashed holder's lease look
+         * unexpired.
          */
         private boolean isLeaseUnexpiredOnFirstObservation(RecordWatch watch) {
             return firstHolderAttemptId.isEmpty()
