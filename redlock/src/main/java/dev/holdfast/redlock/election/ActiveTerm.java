@@ -69,10 +69,10 @@ public interface ActiveTerm {
     void stopProlonging();
 
     /**
-     * Reserves the lock for the worker for one lease duration from now: a hand-over does not release the lock before
-     * then. A worker needs this because one step of its work may block for longer than its granted validity. The
-     * reservation is saved with the lease, but does not outlast the hand-over timeout. It has no effect in the cases in
-     * which {@link #prolong} does not extend the validity.
+     * Keeps a hand-over from releasing the lock for one lease duration from now, so that the worker (the process that
+     * does this term's work) has time to stop. The granted validity is not enough for that, because one step of the
+     * work may block for longer. The reservation is saved with the lease, but does not outlast the hand-over timeout.
+     * It has no effect in the cases in which {@link #prolong} does not extend the validity.
      */
     void reserveForWorker();
 

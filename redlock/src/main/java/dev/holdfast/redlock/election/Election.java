@@ -437,8 +437,9 @@ public final class Election implements AutoCloseable {
     }
 
     /**
-     * Sets the lock's shard count, which is saved with later terms. A saved term with a different count is not resumed,
-     * because its shard covered different work.
+     * Sets the lock's shard count, which is saved with each term that starts from now on. After a restart, a term that
+     * was saved with a different count is not resumed, because the same shard index then stood for a different part of
+     * the work.
      */
     void setShardCount(int count) {
         state.setShardCount(count);

@@ -439,9 +439,9 @@ class ElectionState {
     }
 
     /**
-     * Cleans up when the event loop exits. This is the last input. If an observer has thrown during a term, it releases
-     * the lease, which the engine would otherwise renew forever. The application may not know that the term is over, so
-     * the release waits until the granted validity has expired.
+     * Cleans up as the last task of the event loop. If the loop exits during a term, because an observer has thrown,
+     * this method releases the lease, which the engine would otherwise renew forever. The application may not know that
+     * the term is over, so the release waits until the granted validity has expired.
      */
     void cleanUpOnEventLoopExit() {
         ElectionPhase last = phase;

@@ -25,7 +25,8 @@ import org.jspecify.annotations.Nullable;
  * result. If no quorum stores the entry, the last plan stays in effect for one lease. Thread-safe, and never blocks.
  *
  * <p>Pods with different shard counts must not work at the same time. So a pod reads the roster before it writes its
- * entry, and again with the write, and stays out if it finds a different count. Of two such pods, at most one joins.
+ * entry, and again in the same request as the write. It does not join if either read shows a different count. If two
+ * pods with different counts write at the same time, at least one sees the other, so at most one joins.
  */
 final class ShardMembership {
 
@@ -83,8 +84,9 @@ final class ShardMembership {
     private boolean mayHaveEntryInRedis;
 
     /**
-     * When the roster last showed an entry that this pod wrote before this process started; null if it never did. The
-     * application may still be working under a validity that the earlier process granted.
+     * When this process last saw a roster entry that its predecessor in this pod wrote before a restart; null if it
+     * never did. For a while after that time, the application may still be working on shards, under a validity that the
+     * predecessor granted.
      */
     private @Nullable Tick entryFromBeforeRestartSeenAt;
 
@@ -469,9 +471,10 @@ final class ShardMembership {
     }
 
     /**
-     * Handles a roster write whose quorum includes quarantined Redis nodes, which may have lost data. Such a write
-     * cannot add this pod to the roster, because the nodes may have lost the entry of a pod with a different shard
-     * count. It does renew an entry that is still valid, because that entry has kept such pods from joining.
+     * Handles a write of this pod's roster entry that reached a quorum only by counting quarantined Redis nodes, which
+     * may have lost data. Such a write cannot make this pod a member, because those nodes may have lost the entry of a
+     * pod with a different shard count. It does renew a membership that is still valid, because this pod's entry has
+     * kept such pods from joining so far.
      */
     private synchronized void onEntryStoredByPartlyQuarantinedQuorum(MemberState writtenState, Tick sent) {
         if ((writtenState == MemberState.TAKES || writtenState == MemberState.FULL)

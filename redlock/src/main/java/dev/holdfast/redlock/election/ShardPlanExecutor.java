@@ -110,9 +110,10 @@ final class ShardPlanExecutor {
      * while this pod is a member.
      *
      * @param shouldRebalance whether to rebalance, by moving shards from more loaded pods to less loaded ones
-     * @param lingerNanos how long a former standby keeps contending, in nanoseconds. It should cover the time until the
-     *     roster shows that an owner has crashed. The former standby can take over sooner than a new one, which must
-     *     first watch the owner for a whole lease
+     * @param lingerNanos how long this pod keeps contending for a shard after the plan has stopped naming it as the
+     *     shard's owner or standby, in nanoseconds. It should cover the time until the roster shows that an owner has
+     *     crashed. A former standby can replace that owner sooner than a new standby, which must first watch the owner
+     *     for a whole lease
      */
     void applyPlan(RosterEntry own, List<RosterEntry> others, boolean shouldRebalance, Tick now, long lingerNanos) {
         List<RosterEntry> members = new ArrayList<>(others);
@@ -141,8 +142,9 @@ final class ShardPlanExecutor {
             }
             Tick plannedAt = lastPlannedAsOwnerOrStandbyAt[shard];
             boolean isRecentlyPlanned = plannedAt != null && now.leastSince(plannedAt) < lingerNanos;
-            // Keep contending for a shard that this pod may be about to receive. Its owner may start rebalancing
-            // earlier than this pod, and act on a roster that still shows this pod as waiting.
+            // Keep contending for a shard that is unowned, or that rebalancing would give to this pod. Its owner may
+            // start rebalancing earlier than this pod, and hand the shard over because the roster still shows this pod
+            // as waiting for it.
             boolean mayArrive = !plan.isOwned(shard) || rebalanced.get(shard).equals(own.pod());
             if (holds(shard)) {
                 handOverIfSuccessorIsInQueue(shard, planned.get(shard), others);
@@ -176,7 +178,7 @@ final class ShardPlanExecutor {
         }
     }
 
-    /** Stops contending for all shards that this pod does not hold, and keeps the others. */
+    /** Stops contending for the shards that this pod does not hold. It keeps the shards that it holds. */
     void stopContendingForUnheldShards() {
         for (int shard = 0; shard < isShardWanted.length; shard++) {
             if (!holds(shard)) {
@@ -209,8 +211,9 @@ final class ShardPlanExecutor {
     }
 
     /**
-     * Returns the owner of each shard according to the roster. A shard that is being handed over has none, so that the
-     * plan counts it for its next owner. If two members claim a shard, the later one in the list wins.
+     * Returns the owner of each shard according to the roster. A shard that is being handed over counts as unowned, so
+     * that the plan adds it to the load of its next owner. If two members both report that they own a shard, the later
+     * one in the list wins.
      */
     private List<String> ownerPodByShard(List<RosterEntry> members) {
         List<String> owners = new ArrayList<>(Collections.nCopies(isShardWanted.length, NO_POD));

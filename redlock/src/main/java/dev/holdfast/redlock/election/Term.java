@@ -143,8 +143,8 @@ final class Term {
     }
 
     /**
-     * The time left until the hand-over times out; negative if it has. Older sidecars did not save the start of a
-     * hand-over, so the first call sets it if it is missing.
+     * The time left until the hand-over times out; negative if it has. A term that was resumed from an older sidecar
+     * lacks the hand-over's start time. In that case, the first call records {@code now} as the start.
      */
     synchronized Duration remainingHandOverTime(Duration timeout, Tick now) {
         if (handOverStartedAt == null) {
