@@ -70,8 +70,8 @@ public final class ClusterBoard {
     }
 
     /**
-     * Whether this cluster or a clone with the same name owns the cluster name on the Redis nodes, or whether that is
-     * undecided.
+     * The ownership of this cluster's name on the Redis nodes. The name belongs to this cluster, belongs to another
+     * cluster that uses the same name (such as a clone), or its owner is undecided.
      *
      * @hidden
      */

@@ -15,7 +15,8 @@ import java.util.stream.Stream;
  * <name=note>...}. Later versions may add fields that contain no {@code =}.
  *
  * @param identity distinguishes the cluster from a clone with the same name
- * @param servers the id of the server process that the cluster reaches, or {@link #NO_SERVER}, by node index
+ * @param servers for each Redis node, the id of the server process that the cluster reaches at that node's address, or
+ *     {@link #NO_SERVER}
  * @param notes a short note per lock, by lock name. Neither names nor notes contain a space or {@code =}
  * @param age the time since the report was written, by the clock of the Redis node that stores it
  * @hidden

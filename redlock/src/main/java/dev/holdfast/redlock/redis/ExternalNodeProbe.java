@@ -42,7 +42,10 @@ final class ExternalNodeProbe implements AutoCloseable {
     private volatile boolean closed;
     private volatile Optional<FailureCause> failureCause = Optional.empty();
 
-    /** The id of the server's data (its generation) at the last probe; empty if the server was not allowed to vote. */
+    /**
+     * The generation that the last probe found, which is an id of the Redis server's data that changes after a data
+     * loss. Empty if the server was not allowed to vote.
+     */
     private Optional<String> lastProbedDataGeneration = Optional.empty();
 
     private volatile @Nullable PreviousServer previousServer;

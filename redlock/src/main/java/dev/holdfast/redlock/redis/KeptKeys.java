@@ -25,12 +25,12 @@ public final class KeptKeys {
 
     /**
      * Copies the keys that were released with {@code keepFor} to each Redis node that has restarted, from all other
-     * nodes. If the node states have changed, it copies to every node. Each node remembers its last copy, so most calls
-     * find nothing to do and cost one round trip. Blocks for at most 20 seconds. After a failure, the next call tries
-     * again.
+     * nodes. If {@code states} has changed since the last copy, it copies to every reachable node. Each node stores a
+     * record of its last copy, so most calls find nothing to do and cost one round trip. Blocks for at most 20 seconds.
+     * After a failure, the next call tries again.
      *
-     * @param states the state of each node, by node index. A node that has just become reachable or begun to vote has
-     *     missed the releases until then
+     * @param states the state of each node, by node index. A change triggers a copy, because a node misses releases
+     *     while it is unreachable or may not vote
      * @return for each node, whether it has the keys of all other reachable nodes
      */
     public static List<Outcome<Boolean>> copy(NodeSet set, List<NodeStatus.State> states) {

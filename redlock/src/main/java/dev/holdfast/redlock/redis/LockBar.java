@@ -28,10 +28,11 @@ import java.util.stream.IntStream;
  *
  * <ol>
  *   <li>A node writes the marker into each free slot. No client may take a marker over, so it needs no renewal.
- *   <li>A holder is expected to release its slot to the successor, which is placed first in the wait queue.
- *   <li>Otherwise the marker displaces the holder's record. To the holder, the node then seems unresponsive, so the
- *       holder keeps its lease for the validity that it has granted. If the marker is lifted within that time, the
- *       record is restored.
+ *   <li>For a held slot, the {@code successor} name is placed first in the wait queue. The holder is expected to
+ *       release the slot to that name, which keeps other waiters out until the marker is written.
+ *   <li>If the holder does not release the slot, the marker displaces the holder's record. To the holder, the node then
+ *       seems unresponsive: the holder cannot renew there, but keeps its lease for the validity that it has granted. If
+ *       the marker is lifted within that time, the record is restored.
  *   <li>When the record has been displaced for its whole lease, the node discards it, as in a failover.
  * </ol>
  *
@@ -57,8 +58,9 @@ public final class LockBar {
     private static final double RENEWAL_OVERDUE_LEASE_FRACTION = 0.75;
 
     /**
-     * The maximum number of shards of a lock, each of which gets a pause marker. A lock without shards gets markers
-     * only in its {@link Lock#MOST_HOLDERS} slots, because older versions would not remove any further markers.
+     * The maximum number of shards of a lock. Pausing a sharded lock writes a pause marker for each possible shard. A
+     * lock without shards gets only {@link Lock#MOST_HOLDERS} markers, one per possible slot, because older versions of
+     * Holdfast remove only those when they lift a pause.
      */
     private static final int MAX_SHARDS = Long.SIZE;
 

@@ -13,13 +13,14 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * A snapshot of the holder, the waiters and the pause state of a lock with one holder, as the Redis nodes report them.
- * It is informational, and no lease depends on it.
+ * A snapshot of a single-holder lock, as the Redis nodes report it: its holder, its waiters, and which Kubernetes
+ * clusters have paused it. It is informational, and no lease depends on it.
  *
  * @param lease the lease that a quorum of nodes has. Its holder may have crashed
  * @param waiters the names of the processes that could take the lock over
  * @param pausing the clusters whose pause marker is on a quorum of nodes
- * @param bars for each node that has a pause marker, the clusters that have set it
+ * @param bars the distinct sets of pausing clusters that individual nodes store. A node on which no cluster pauses the
+ *     lock adds none
  * @hidden
  */
 public record LockCensus(Optional<ShownLease> lease, Set<String> waiters, Set<String> pausing, Set<Set<String>> bars) {
@@ -68,8 +69,9 @@ public record LockCensus(Optional<ShownLease> lease, Set<String> waiters, Set<St
                 .filter(entries -> entries.size() >= quorum)
                 .findAny()
                 .map(entries -> new ShownLease(
-                        // Nodes may store different tokens. Use the greatest one that a quorum has reached, because any
-                        // later acquisition needs a node of that quorum and so gets a greater token.
+                        // The nodes may store different fencing tokens for this lease. Use the greatest value that a
+                        // quorum of them has reached or exceeded. Any later acquisition needs a node of that quorum,
+                        // and so gets a greater token.
                         new Holder(
                                 entries.getFirst().group("holder"),
                                 fieldValuesDescending(entries, "number").get(quorum - 1)),

@@ -43,8 +43,8 @@ public final class LockEntries {
     private final int quorumSize;
 
     /**
-     * The lock entries, by node index, then by node set uid, then by Redis key. A node has no map for a set on which it
-     * may not vote.
+     * The lock entries, by node index, then by node set uid, then by Redis key. A node set's uid is missing for a Redis
+     * node that may not vote on that set's locks.
      */
     private final List<Map<String, Map<String, String>>> entriesByNode;
 
@@ -205,8 +205,9 @@ public final class LockEntries {
                 >= quorumSize) {
             return true;
         }
-        // The lease has also ended if the same process has acquired the lock again. That is proven only if a quorum
-        // stores a greater token, because a single node may have stored a greater number for the original lease.
+        // The lease has also ended if the same process has acquired the lock again. The holder name is then unchanged,
+        // so the proof is a quorum that stores one attempt with a greater token. One node is not enough, because it may
+        // have stored a greater token for the original lease.
         return entries.stream()
                 .filter(entry -> tokenOf(entry) > token && entry.group("holder").equals(entry.group("owner")))
                 .collect(Collectors.groupingBy(entry -> entry.group("holder"), Collectors.counting()))

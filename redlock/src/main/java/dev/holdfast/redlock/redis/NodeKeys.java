@@ -44,7 +44,8 @@ final class NodeKeys {
 
     /**
      * The key of the entry that stores the holder and the fencing token of a lock's slot. The Pub/Sub channel for its
-     * changes has the same name. Scripts also derive the name of the slot's {@code vanished:} key from it.
+     * changes has the same name. The Lua scripts also derive from it the name of the slot's {@code vanished:} key,
+     * which stores the token of the last holder that did not release the slot gracefully.
      */
     String entryKey(String slot) {
         return prefix + "lock:" + slot;
@@ -90,9 +91,10 @@ final class NodeKeys {
     }
 
     /**
-     * The key of a counter that only increases. The operator stores there the highest write count that it has seen of
-     * the namespaces' lease bounds, which it keeps in a Secret. A lower count in the Secret reveals that etcd was
-     * restored from a backup. See {@link SharedNodes#raiseVersion}.
+     * The key of a counter with which the operator detects that etcd was restored from a backup. The operator keeps
+     * each namespace's lease bound (an upper limit on its lease durations) in a Secret, along with a count of its
+     * writes. This key has the highest count seen, so a lower count in the Secret reveals a restore. See
+     * {@link SharedNodes#raiseVersion}.
      */
     String operatorStateVersionKey() {
         return prefix + "version";

@@ -81,8 +81,9 @@ public final class NodeResolver {
      * Creates a resolver. It performs no lookup yet.
      *
      * @param knownAddress maps a node's {@linkplain NodeSet.Endpoint#host host} to the IP address to use while DNS does
-     *     not respond. The address must belong to the node for as long as the node's fallback host exists in DNS (or
-     *     its host, if it has no fallback). Any thread may call it for a new connection, and it may block briefly
+     *     not respond. The address stands in for the node's fallback host, or for its host if it has no fallback. It
+     *     must belong to the node for as long as that name exists in DNS. Any thread may call this function for a new
+     *     connection, and the function may block briefly
      */
     public NodeResolver(Function<String, Optional<InetAddress>> knownAddress) {
         this(knownAddress, InetAddress::getAllByName, DNS_TIMEOUT);
@@ -93,9 +94,9 @@ public final class NodeResolver {
     }
 
     /**
-     * Creates a resolver for Redis nodes that are all Services of this Kubernetes cluster. Their names are looked up
-     * only in the cluster's DNS zone. A resolver from the constructor does that only for nodes that have a known
-     * address or a fallback host.
+     * Creates a resolver for Redis nodes that are all Services of this Kubernetes cluster. It appends the cluster's DNS
+     * domain to their names, so that they are looked up only in the cluster's DNS zone. In contrast, the public
+     * constructor treats a node as a Service only if it has a known address or a fallback host.
      *
      * @hidden
      */

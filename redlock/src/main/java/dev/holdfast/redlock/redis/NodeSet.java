@@ -26,10 +26,11 @@ import java.util.stream.Stream;
  * @param durable whether the nodes keep all data across a restart ({@code appendfsync always} on persistent storage)
  * @param functions whether to call the functions that {@link NodeSetAdmin#loadFunctions} has loaded (Redis 7, Valkey),
  *     instead of calling scripts with {@code EVALSHA}
- * @param external whether an address may lead to several servers, or to a new one while the old one still runs. If so,
- *     each server stores which servers belong to the set, and a server's vote counts only while new connections reach
- *     it too. Such a set needs all nodes to respond, and a wait of twice {@code maxLease}, before it first grants
- *     locks. The same applies after most nodes have lost their data. See {@link #managed} for when it may be false
+ * @param external whether to guard against an address that leads to several servers, or to a new server while the old
+ *     one still runs, as can happen with user-run servers. If true, each server stores which servers belong to the set,
+ *     and a server's vote counts only while new connections still reach that server. Before such a set first grants
+ *     locks, all nodes must respond, and twice {@code maxLease} must pass. The same applies after most nodes have lost
+ *     their data. See {@link #managed} for when this may be false
  * @param clusters the clusters that share the set, see {@link #sharedBy}; empty if only one cluster uses it
  */
 public record NodeSet(

@@ -18,8 +18,8 @@ final class PauseScript {
 
     /**
      * A script step like {@link #STEP_PAUSE}, except that it writes no pause marker if the Redis node has nothing
-     * stored for the slot. It is for slots that are still held, so that a node that has lost its data keeps accepting
-     * the holder's renewals.
+     * stored for the slot. It is used for a slot that is still held. A node that has lost its data sees that slot as
+     * free, and a marker there would block the holder's renewals.
      */
     static final String STEP_PAUSE_IF_ENTRY_EXISTS = "spare";
 
@@ -59,10 +59,11 @@ final class PauseScript {
     /**
      * A slot that is not fully paused on a Redis node, because a holder may still count that node toward its quorum.
      *
-     * @param leaseRecord the lease's attempt id, sequence number and duration, separated by commas. Passing it to the
-     *     script as a step declares that this lease, which the pause marker has replaced, has expired
-     * @param attemptId the holder's attempt id; empty if the slot has no entry and was skipped. Passing it to the
-     *     script as a step replaces the lease with the pause marker
+     * @param leaseRecord the lease's attempt id, sequence number and duration, separated by commas. Once a pause marker
+     *     has replaced the lease and the lease has expired, pass this value to {@link PauseScript#runSteps} as the
+     *     slot's step, and the node discards the lease
+     * @param attemptId the holder's attempt id; empty if the slot has no entry and was skipped. Pass it as the slot's
+     *     step to replace the lease with a pause marker
      * @param isReplacedByPauseMarker whether a pause marker has replaced the lease's record
      * @param token the greatest fencing token in the slot's entry
      */

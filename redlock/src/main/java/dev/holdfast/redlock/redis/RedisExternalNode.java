@@ -32,9 +32,9 @@ final class RedisExternalNode implements ExternalNode {
                 lockNode.reconnectIfServerChanged(sight.run());
             }
             if (sight.status() instanceof Reply.Admitted) {
-                // Also send a status request on the lock connection. The reply tells that connection that the server
-                // may vote (its admission marker). The request also detects if the network has silently dropped the
-                // connection.
+                // Also send a status request on the separate connection for lock requests. Its reply contains the
+                // server's admission marker (its permission to vote), which lock requests must carry. The request also
+                // detects if the network has silently dropped that connection.
                 lockNode.send(new Request.Status(look.nonce()), _ -> onSight.accept(sight));
                 lockNode.flush();
             } else {

@@ -277,8 +277,8 @@ final class RedisLockNode implements LockNode {
     }
 
     /**
-     * Closes the connection, fails all pending requests and schedules a reconnect. Subscribers poll the node when it is
-     * back.
+     * Closes the connection, fails all pending requests and schedules a reconnect. Subscribers may miss notifications
+     * in the meantime, so they poll the Redis node after the reconnect.
      */
     private void disconnect(Failure failure) {
         if (connection == null && disconnectFailure != null) {
@@ -511,7 +511,7 @@ final class RedisLockNode implements LockNode {
             completeCall(call, answer);
         } else if (!(answer instanceof JedisDataException)) {
             throw new IllegalStateException("unexpected answer to a subscription: " + answer);
-        } // Otherwise the user lacks the permission to subscribe. Waiters still poll periodically.
+        } // Ignore a refused subscription (the Redis user lacks the permission). Waiters still poll periodically.
         callsInFlight.remove();
     }
 
@@ -610,8 +610,9 @@ final class RedisLockNode implements LockNode {
         }
         boolean mayDefer = timeouts.mayDeferTimeoutsForUnreadReply(now);
         boolean hasUnhandled = mayDefer && connection != null && hasUnhandledResponse(connection);
-        // Also defer timeouts if the previous check found an unhandled response. This check can miss a response that
-        // the reader thread has just taken from the socket, but has not yet flagged as being processed.
+        // Also defer timeouts if the previous check found an unhandled response. The current check alone is not
+        // reliable: a response is briefly invisible after the reader thread has taken it from the socket, until that
+        // thread flags it as being processed.
         boolean defers = hasUnhandled || (mayDefer && hadUnhandledResponseAtLastCheck);
         hadUnhandledResponseAtLastCheck = hasUnhandled;
         if (!defers) {

@@ -9,8 +9,11 @@ import redis.clients.jedis.Protocol.Command;
 /**
  * A lease on the right to restart a Redis node that several clusters share, so that only one cluster restarts nodes at
  * a time. It is a key with a TTL on a quorum of nodes. It protects only availability, and the safety of locks does not
- * depend on it. It uses plain Redis keys instead of the lock engine, so taking it does not register the cluster on the
- * Redis nodes, which some callers must avoid. Calls block for a few round trips.
+ * depend on it. Calls block for a few round trips.
+ *
+ * <p>It uses plain Redis keys instead of the lock engine. An engine would store this cluster's signature on the nodes,
+ * which confirms that the cluster reaches those servers. A cluster that must not give that confirmation can still take
+ * this lease.
  *
  * @hidden
  */

@@ -420,7 +420,8 @@ final class Scripts {
     }
 
     /**
-     * The single script for external nodes, which contains all other scripts. Its last argument names the step to run.
+     * The one Lua script that is run on external (user-run) Redis nodes. It is {@code external.lua} with every
+     * {@link Script} embedded as a local function. The last argument of a call selects the operation.
      */
     private static final class ExternalNodeScript {
         static final byte[] SOURCE =

@@ -307,8 +307,11 @@ public final class SharedNodes {
 
     /**
      * Raises a counter on each Redis node to at least {@code version}, and returns the stored value, which never
-     * decreases. The operator stores here the highest write count that it has seen of the namespaces' lease bounds,
-     * which it keeps in a Secret. A lower count in the Secret reveals that etcd was restored from a backup.
+     * decreases.
+     *
+     * <p>The counter detects that etcd was restored from a backup. The operator keeps each namespace's lease bound (an
+     * upper limit on its lease durations) in a Secret, along with a count of its writes. It stores the highest count
+     * seen here, so a lower count in the Secret reveals a restore.
      */
     public List<Outcome<Long>> raiseVersion(long version) {
         String key = nodes.keys().operatorStateVersionKey();

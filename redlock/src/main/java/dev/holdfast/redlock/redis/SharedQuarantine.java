@@ -49,9 +49,9 @@ public final class SharedQuarantine implements AutoCloseable {
     private final Map<String, Redlock> enginesByUid = new HashMap<>();
     private final IntConsumer wallClockTokenFallbackListener;
     /**
-     * How many quarantines the open engines had ended with fencing tokens taken from the wall clock
-     * ({@link NodeStatus#recoveredByClock}), when the listener was last notified. The next notification reports only
-     * the increase.
+     * The sum of {@link NodeStatus#recoveredByClock} over the open engines when the listener was last notified. That
+     * counter is the number of quarantines that ended with fencing tokens taken from the wall clock. The next
+     * notification reports only the increase over this sum.
      */
     private int reportedWallClockTokenFallbackCount;
 

@@ -65,8 +65,8 @@ final class Timeouts {
     }
 
     /**
-     * Detects whether this process was stalled since the check was scheduled, and resets the timeout factor when that
-     * is due. Call it first in each check.
+     * Detects whether this process was stalled, from how late the current timeout check runs. It also returns stretched
+     * timeouts to their base values if the last slow reply was long enough ago. Call it first in each timeout check.
      *
      * @param delay the delay with which the check was scheduled
      * @return how long this process was frozen or starved of CPU, which must not count against the node

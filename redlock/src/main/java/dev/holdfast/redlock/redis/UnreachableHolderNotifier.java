@@ -20,10 +20,10 @@ public final class UnreachableHolderNotifier {
     private UnreachableHolderNotifier() {}
 
     /**
-     * Marks a holder as unreachable for a lock, which asks it to leave that lock to other pods. Blocks for one round
-     * trip, or until a Redis node times out.
+     * Tells a holder that Kubernetes cannot reach its pod, so that it leaves this lock to other pods. It adds the
+     * lock's name to the holder's list in Redis. Blocks for one round trip, or until a Redis node times out.
      *
-     * @param ttl the TTL of the mark; zero removes it
+     * @param ttl how long the lock's name stays in that list; zero removes it
      */
     public static void mark(NodeSet set, Optional<NodeResolver> resolver, String lock, String holder, Duration ttl) {
         String roster = Roster.unreachableMarksRosterName(holder);
