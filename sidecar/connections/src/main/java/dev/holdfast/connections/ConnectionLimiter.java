@@ -27,8 +27,8 @@ import org.jspecify.annotations.Nullable;
 public abstract class ConnectionLimiter<C extends LimitedConnection> implements Handler<HttpConnection> {
 
     /**
-     * The number of periodic checks after which a timeout expires. Timeouts count checks instead of elapsed time, so
-     * that a pause of this process does not count against its clients.
+     * The number of periodic checks after which a timeout expires. A timeout is measured in checks instead of elapsed
+     * time, so that clients do not time out because this process was paused.
      */
     private static final int PERIODIC_CHECKS_UNTIL_TIMEOUT = 12;
 

@@ -263,7 +263,7 @@ public abstract class LimitedConnection extends ByteToMessageDecoder {
         if (!isReceivingRequest) {
             beginRequestPhase();
             if (decodedRequestBytes > decoderLimits.readBufferBytes()) {
-                parser = null; // The parser would retain a buffer as large as the longest line.
+                parser = null; // Drop the parser, or it would keep a buffer as large as the longest line so far.
             }
         }
     }
