@@ -43,16 +43,17 @@ final class ApplicationProbe implements AutoCloseable {
     private int consecutiveFailures;
 
     /**
-     * The fencing token at the last probe, or 0 if this pod was not leading. Used only under holdfast-run, where a new
-     * token means that the program was started again.
+     * The fencing token at the last probe, or 0 if this pod was not leading. Used only if the supervisor holdfast-run
+     * starts the application for each term of leadership. A new token then means that the application was started
+     * again.
      */
     private long lastSeenFencingToken;
 
     private @Nullable Tick supervisedProgramStartingSince;
 
     /**
-     * The current fencing token while the program that holdfast-run has started has not passed its first health check.
-     * It is 0 at all other times.
+     * The fencing token of the current term, while the program that the supervisor holdfast-run started for that term
+     * has not yet passed a health check. It is 0 at all other times.
      */
     private volatile long fencingTokenOfNotYetHealthyProgram;
 
@@ -130,9 +131,9 @@ final class ApplicationProbe implements AutoCloseable {
     }
 
     /**
-     * Probes a program that runs under holdfast-run, and returns the failure, if any. A standby runs no program, so it
-     * counts as healthy. Each term starts the program anew, so failures are ignored until its first success or the
-     * startup timeout.
+     * Probes a program that the supervisor holdfast-run runs only while this pod leads, and returns the failure, if
+     * any. A pod that does not lead runs no program, and counts as healthy. Each term starts the program anew, so
+     * failures are ignored until its first successful check or the startup timeout.
      */
     private Optional<Exception> probeSupervisedProgram(AppHealth settings) {
         long currentToken = election.leadership() instanceof Leadership.Leading leading ? leading.fencingToken() : 0;
