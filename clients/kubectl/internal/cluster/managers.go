@@ -50,8 +50,9 @@ func (m ManagedFields) deployTool() string {
 	return ""
 }
 
-// patchFieldManager returns the field manager with which to patch the lock. For a lock that Argo CD manages, that is
-// "kubectl-patch", as in older plugins, because an Application's ignoreDifferences may refer to that name.
+// patchFieldManager returns the field manager with which to patch the lock. That is normally the plugin's own name. If
+// Argo CD applies the lock and Flux does not, it is "kubectl-patch". Older plugins use that name, so the
+// ignoreDifferences setting of an Argo CD Application may refer to it.
 func (l Lock) patchFieldManager() string {
 	appliedBy := func(tool string) bool {
 		return slices.ContainsFunc(l.Metadata.ManagedFields, func(m ManagedFields) bool { return m.deployTool() == tool })
@@ -73,8 +74,9 @@ func (l Lock) ToolRevertingSuspend(suspend bool) string {
 	return ""
 }
 
-// ToolRevertingHandOver names the deployment tool whose manifest sets the annotation holdfast.dev/hand-over, and so
-// would overwrite a request. It returns "" if there is none.
+// ToolRevertingHandOver names the deployment tool, such as Flux or Helm, whose manifest sets the annotation
+// holdfast.dev/hand-over. Its next apply would overwrite the hand-over request that the plugin writes into that
+// annotation. It returns "" if there is no such tool.
 func (l Lock) ToolRevertingHandOver() string {
 	if tool := l.findDeployToolByFieldManager(ManagedFields.managesHandOverAnnotation); tool != "" {
 		return tool

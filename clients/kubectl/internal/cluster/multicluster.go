@@ -45,17 +45,20 @@ func (l Lock) RemoteHolder() (Term, bool) {
 	return term, true
 }
 
-// ClusterOf returns the name of the cluster in which a term's holder ran, or "" for a single-cluster lock. A remote
-// holder is named "pod.cluster", but a local pod's name may contain dots too. So it returns the local cluster's name,
-// unless the lock's status lists the suffix as a cluster or shows that the term is remote.
+// ClusterOf returns the name of the cluster in which a term's holder ran, or "" for a single-cluster lock.
+//
+// A holder in another cluster is recorded as "pod.cluster", but a local pod's name may contain dots too. So the part
+// after the last dot counts as a cluster name only if the lock's status confirms that. Otherwise the result is the
+// local cluster.
 func (l Lock) ClusterOf(term Term) string {
 	dot := strings.LastIndex(term.Pod, ".")
 	if dot < 0 || !l.IsMultiCluster() {
 		return l.Status.Cluster
 	}
 	holder, _ := l.RemoteHolder()
-	// Also check the remote holder and the term's message, because the list of clusters is empty without a Redis
-	// quorum, and lacks clusters that were removed.
+	// The list of clusters alone cannot confirm the suffix: it is empty without a Redis quorum, and lacks removed
+	// clusters. So also accept the suffix if the pod is the current remote holder, or if the term has the message that
+	// the operator writes for another cluster's terms.
 	if name := term.Pod[dot+1:]; slices.Contains(l.ClusterNames(), name) || term.Pod == holder.Pod || term.Message == messageForTermEndedInOtherCluster {
 		return name
 	}
@@ -86,8 +89,9 @@ func (l Lock) clusterNamesMatching(keep func(ClusterStatus) bool) (names []strin
 	return names
 }
 
-// UnheldSince returns since when the lock has had no holder. For a multi-cluster lock it also checks the history,
-// because the Held condition stays False when another cluster's term ends.
+// UnheldSince returns since when the lock has had no holder, which is normally the last transition of its Held
+// condition. That condition stays False both during and after a term in another cluster. So for a multi-cluster lock,
+// it returns the latest end of a term in the history if that is later.
 func (l Lock) UnheldSince() time.Time {
 	since := l.Condition("Held").LastTransitionTime
 	for _, term := range l.Status.History {

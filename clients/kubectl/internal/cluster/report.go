@@ -46,9 +46,10 @@ func (p Pod) UsesHoldfastRun(lock string) bool {
 }
 
 // LacksWorker reports whether the sidecar says that all of the application's workers for this lock have exited or
-// stopped polling. A worker is a client library call that polls the sidecar for the lock. For a holder, it is true only
-// if no other pod takes the lock over. The text that it searches for in the pod's condition must match
-// ConditionMessage.Flag.WITHOUT_WORKER in the Java module "contract".
+// stopped polling. A worker is a client library call that polls the sidecar for the lock. A holder without workers
+// normally loses the lock to another pod, so a holder reports this only if no other pod takes over.
+//
+// The search text must match ConditionMessage.Flag.WITHOUT_WORKER in the Java module "contract".
 func (p Pod) LacksWorker(lock string) bool {
 	return strings.Contains(p.LockCondition(lock).Message, "without a worker, ")
 }
