@@ -13,7 +13,8 @@ import (
 type RejectedWorkload struct {
 	// Pod is the pod that the workload tries to create. It has no name.
 	Pod cluster.Pod
-	// Finding describes the rejection. It is also in Report.Findings only if the workload uses Holdfast.
+	// Finding describes the rejection, and is never nil. Report.Findings includes it only if the pod names a lock, or
+	// the rejection message mentions Holdfast.
 	Finding *Finding
 }
 
@@ -67,10 +68,12 @@ func (r *Report) checkWarningEvents(warnings []warningEvent, err error) {
 	}
 }
 
-// isOnlyEvidenceOfRejectedHelmValues reports whether this is a ConfigurationRefused Event from an operator up to 0.0.7,
-// recognized by the end of its message. Those operators report rejected Helm values only in an Event. Later operators
-// also set the node set's Configured condition, so an Event of theirs without that condition is stale, as after a
-// rollback.
+// isOnlyEvidenceOfRejectedHelmValues reports whether this Event is the only sign that the operator has rejected Helm
+// values. That is so for a ConfigurationRefused Event from an operator up to 0.0.7, which is recognized by the end of
+// its message.
+//
+// Later operators also set the node set's Configured condition, which is more current. Their Events are ignored even if
+// that condition is absent, because they are then stale, as after a rollback to an older operator.
 func (w warningEvent) isOnlyEvidenceOfRejectedHelmValues(set cluster.NodeSet) bool {
 	return w.Reason == cluster.EventConfigurationRefused && set.Condition("Configured").Type == "" &&
 		strings.HasSuffix(w.Message, "; the old configuration stays")

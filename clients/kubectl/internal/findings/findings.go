@@ -135,8 +135,8 @@ func (r *Report) LockOfPod(pod cluster.Pod, name string) (cluster.Lock, bool) {
 	return lock, exists
 }
 
-// Assess returns the lock's health, which Read has computed with rules.Assess. A check of this package may have changed
-// it to NeedsAttention since, for a fault that those rules cannot see.
+// Assess returns the stored assessment of a lock's health, which Read has computed with rules.Assess. If a check in
+// this package has found a fault that rules.Assess cannot see, it has changed the health group to NeedsAttention.
 func (r *Report) Assess(lock cluster.Lock) rules.Assessment { return r.assessments[lock.String()] }
 
 // FindingForLock returns the finding that explains the lock's assessment, or nil.

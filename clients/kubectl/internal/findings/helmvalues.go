@@ -26,8 +26,8 @@ func (r *Report) checkHelmValues(api cluster.API, operators []cluster.Deployment
 		r.checkOperatorRollout(api, operator)
 	}
 	for _, lock := range r.Locks {
-		// Check the operator's Helm values instead of the lock's status, because an affected lock may still be shown as
-		// Ready.
+		// Find the locks that the operator's Helm values make unusable. The lock's own status does not reveal that,
+		// because it may still say Ready.
 		switch {
 		case !operator.WatchesNamespace(lock.Metadata.Namespace):
 			r.addHelmValueFault(lock, "the chart's watchNamespaces lacks this namespace, so the operator ignores its locks, and new pods are refused",

@@ -42,8 +42,8 @@ func (r *Report) checkLock(lock cluster.Lock) {
 		r.addLockFinding(Remark, lock, assessment.Why, assessment.NextStep)
 	}
 	if why := rules.NoStandbyMessage(lock); why != "" {
-		// A cluster without a standby is a fault only if some cluster has a pod that competes for the lock. It is
-		// normal that no cluster has such a pod, as between the runs of a Job.
+		// One of the clusters that share the lock has no standby pod. That is a fault only if a pod in any cluster
+		// competes for the lock. Otherwise the lock is just unused, which is normal, as between the runs of a Job.
 		severity := Remark
 		if slices.ContainsFunc(lock.Status.Clusters, func(member cluster.ClusterStatus) bool { return member.Candidates > 0 }) {
 			severity = Fault

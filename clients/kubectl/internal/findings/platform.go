@@ -61,9 +61,10 @@ func isVersionAtLeast(kubelet, minVersion string) bool {
 	return err == nil && parsed.AtLeast(version.MustParseGeneric(minVersion))
 }
 
-// checkUnsupportedControllers adds a remark for each workload, such as an Argo Rollout, in whose rollouts the operator
-// does not hand locks over to the new pods first. It checks only the locks that would get such a hand-over in a
-// Deployment: those with a Service or a readiness gate, and those used through holdfast-run.
+// checkUnsupportedControllers adds a remark for each workload whose rollouts the operator does not support, such as an
+// Argo Rollout. In a supported rollout, the operator hands the lock to a new pod before the old pods are gone, so a
+// broken release is noticed early. It does so only for locks with a Service or a readiness gate, and for those used
+// through holdfast-run. So only these locks cause a remark.
 func (r *Report) checkUnsupportedControllers(pods []cluster.Pod) {
 	for _, pod := range pods {
 		kind, name := pod.Workload().Kind, pod.Workload().Name

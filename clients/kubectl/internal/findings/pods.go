@@ -75,8 +75,8 @@ func (r *Report) addPodFinding(severity Severity, pod cluster.Pod, message, next
 	return r.addOrMerge(severity, findingKey{SubjectPods, pod.Metadata.Namespace, pod.Workload().Name, message}, next).addObject("pod", pod.Metadata)
 }
 
-// checkSidecarImages reports the sidecars whose image differs from the given one, which new pods get. That is only a
-// remark, because several versions may run side by side.
+// checkSidecarImages reports the pods whose sidecar image differs from image, which is the one that the webhook injects
+// into new pods. A difference is a Remark and not a Fault, because several sidecar versions may run side by side.
 func (r *Report) checkSidecarImages(image string) {
 	var outdated []string
 	all := 0
