@@ -41,9 +41,12 @@ func resolveSelection(report *findings.Report, names []cli.ResourceName, selecto
 	return s, nil
 }
 
-// podMatchers returns the predicates with which a command-line operand selects pods, in order of precedence: by the
-// given TYPE/NAME, then by the name of the pod, its workload, its lock or its owner. Only the first predicate uses the
-// TYPE. The others still apply, for compatibility with older plugin releases, which ignore the TYPE.
+// podMatchers returns the predicates with which a command-line operand, [TYPE/]NAME, selects pods. The caller uses the
+// first predicate that matches anything.
+//
+// The first one matches a lock or workload by both TYPE and NAME. The others compare only NAME: with the pod, its
+// workload, its locks, and its owners. They apply even if a TYPE is given, for compatibility with older plugin
+// releases, which ignore the TYPE.
 func podMatchers(name cli.ResourceName) []func(cluster.Pod) bool {
 	isOfLock := func(pod cluster.Pod) bool { return slices.Contains(pod.LockNames(), name.Name) }
 	return []func(cluster.Pod) bool{

@@ -39,8 +39,9 @@ func shardsHeadline(lock cluster.Lock) string {
 	return formatShardOwnership(lock)
 }
 
-// shardDetailRows returns the label and value rows for the status of a sharded lock: the shards without an owner, the
-// pods without a shard, and the shards of each owner that the separate table of pods does not show as a holder.
+// shardDetailRows returns the label and value rows for the status of a sharded lock. They list the shards without an
+// owner, and the pods without a shard. The separate table of pods normally shows who owns the other shards. If that
+// table does not show an owner as a holder, the owner gets a row here, with its shards.
 func shardDetailRows(snapshot rules.LockSnapshot, assessment rules.Assessment) (rows [][]string) {
 	if free := assessment.Shards.UnownedShards; len(free) > 0 {
 		rows = append(rows, []string{"without an owner", rules.FormatShards(free)})
