@@ -41,7 +41,8 @@ type Assessment struct {
 	Why string `json:"why,omitempty"`
 	// NextStep is a suggested command to run next, or "".
 	NextStep string `json:"next,omitempty"`
-	// HasCaveat is whether Why is a warning that is not a fault (yet), such as that no pod seems to use the lock.
+	// HasCaveat is true if Why contains a warning, although the lock has no fault (yet). An example is that no pod
+	// seems to use the lock.
 	HasCaveat bool `json:"hasCaveat,omitempty"`
 	// StandbyCount counts the pods that can take over, or acquire keys, in all clusters.
 	StandbyCount int `json:"standby"`

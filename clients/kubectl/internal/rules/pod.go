@@ -132,7 +132,8 @@ func (d podDiagnoser) diagnoseMissingInjection() (PodVerdict, bool) {
 	case label == "true":
 		return brokenVerdict("the pod has no sidecar, because the webhook did not add one", d.kubectlCommand("delete pod "+d.pod.Metadata.Name)), true
 	case hasSidecar && d.pod.LockCondition(d.lock.Metadata.Name).Type != "":
-		// The sidecar reads the label only at startup, so it keeps competing for the lock.
+		// The inject label was removed from a running pod. Its sidecar reads the label only at startup, so it keeps
+		// competing for the lock.
 		return brokenVerdict("the pod has lost its label, so the operator does not see whether it holds the lock",
 			d.kubectlCommand("label --overwrite pod "+d.pod.Metadata.Name+" "+cluster.InjectLabel+"=true")), true
 	case hasSidecar:
@@ -170,7 +171,8 @@ func (d podDiagnoser) diagnoseFromCondition() PodVerdict {
 	case d.lock.IsSharded() && (report.Reason == cluster.Campaigning || report.Reason == cluster.NotHeld && cause != cluster.NotHeldStopping):
 		return d.diagnoseWithoutShard(report)
 	case (d.lock.Spec.Suspend || len(d.lock.RemoteClustersPausing()) > 0) && (report.Reason == cluster.Suspended || report.Reason == cluster.Campaigning):
-		// An older sidecar keeps campaigning during a pause, and the Redis nodes reject it.
+		// Campaigning also counts as paused here. An older sidecar keeps trying to acquire a paused lock, and the Redis
+		// nodes reject its attempts.
 		return d.markBrokenIfAppContainerFails(PodVerdict{State: PodPaused, Why: "the lock is paused"})
 	case report.Reason == cluster.Suspended && d.lock.IsStateOfOtherClustersUnknown():
 		return PodVerdict{State: PodPaused, Why: "another cluster may pause the lock"}

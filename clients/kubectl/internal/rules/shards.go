@@ -14,7 +14,8 @@ import (
 type ShardSummary struct {
 	// ShardCount is the shard count currently in effect.
 	ShardCount int `json:"of"`
-	// PendingShardCount is the spec's shard count if that differs. It takes effect when all pods have terminated.
+	// PendingShardCount is spec.shards if that differs from ShardCount, and otherwise 0. The new count takes effect
+	// when all pods that use the old one have terminated.
 	PendingShardCount int   `json:"waiting,omitempty"`
 	UnownedShards     []int `json:"withoutOwner"`
 	// FlappingShards are the shards that keep changing owner, possibly because a poison message crashes each one.
@@ -86,8 +87,9 @@ func (a lockAssessor) shardSummary() *ShardSummary {
 // A shard is flapping if, within flappingWindow, it loses its owner more than maxShardOwnerChangesPerWindow times (as
 // in the Helm chart's alert), or its owner crashes more than maxShardOwnerCrashesPerWindow times.
 //
-// The limit for crashes is lower, because each crash adds an entry to status.history for every shard of the pod. That
-// list has a limited length, so it may never contain maxShardOwnerChangesPerWindow crashes of one shard.
+// Crashes need their own, lower limit, because they are counted in status.history, which has a limited length. One
+// crash adds an entry for every shard of the pod. So old entries may be dropped before any one shard has more than
+// maxShardOwnerChangesPerWindow of them.
 const (
 	flappingWindow                = 10 * time.Minute
 	maxShardOwnerChangesPerWindow = 5
@@ -119,8 +121,9 @@ func (a lockAssessor) flappingShards() (shards []int, times int) {
 	return shards, times
 }
 
-// endedInCrash reports whether a finished term ended because its holder crashed. It also checks the exit codes of the
-// pod's containers, because a sidecar that outlives its application releases the shards gracefully.
+// endedInCrash reports whether a finished term ended because its holder crashed. The term's end reason is not enough:
+// if only the application crashes, the sidecar releases the shards gracefully. So a container that exited with a
+// non-zero code during the term also counts as a crash.
 func (a lockAssessor) endedInCrash(term cluster.Term) bool {
 	crashedDuringTerm := func(state cluster.ContainerState) bool {
 		end := state.Terminated
@@ -202,8 +205,9 @@ func (a lockAssessor) assessUnownedShards(unowned []int) Assessment {
 		}
 		return Assessment{Group: Healthy, Why: "pods are about to acquire " + FormatShards(unowned)}
 	}
-	// Running pods leave a shard unowned only if they decline more shards (the query parameter more=false), or are too
-	// slow. Nothing records that parameter, so the message names both causes.
+	// A shard stays unowned despite running pods for one of two reasons: the applications decline more shards by
+	// polling with more=false, or the sidecars are too slow. Nothing records whether they send more=false, so the
+	// message names both causes.
 	why, next := lack+"; the pods that ask send more=false, or their sidecars lack CPU; add pods, or raise the CPU limit", a.describeLockCommand()
 	if broken := a.podsInState(PodBroken); len(broken) > 0 {
 		var fault string

@@ -20,9 +20,9 @@ import (
 //   - the grace, warm-up and stabilization periods, and the back-off of a pod that has failed;
 //   - that a rollout without the readiness gate leaves the lock with a polling holder until the new pod has polled too.
 //
-// It also leaves out the operator's tracking of its own requests, because it judges one holder, and only from the pods'
-// current state. That tracking covers pending requests, the replacement of a failed successor, naming a pod only once
-// in a rollout, and choosing a different successor for each slot.
+// It also leaves out the rules that depend on the operator's earlier hand-over requests, because it judges one holder,
+// and only from the pods' current state. Those rules cover pending requests, replacing a successor that has failed,
+// choosing a pod as successor only once in a rollout, and choosing a different successor for each holder.
 type Succession struct {
 	Lock cluster.Lock
 	// Pods are all pods that name the lock.

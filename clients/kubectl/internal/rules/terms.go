@@ -22,7 +22,9 @@ type TermWithGap struct {
 // HasCurrentHistory reports whether status.history is up to date. An older operator writes no history, and after a
 // rollback it leaves the newer operator's history unchanged.
 func HasCurrentHistory(lock cluster.Lock) bool {
-	if lock.IsSharded() { // Every operator with mode Shards writes a history, and its Events do not cover each term.
+	// A sharded lock always has a history, because every operator version that supports mode Shards writes one. Its
+	// Events would be no substitute, because they do not cover each term.
+	if lock.IsSharded() {
 		return true
 	}
 	isMissing := func(holder cluster.Term) bool { return !slices.ContainsFunc(lock.Status.History, isSameTermAs(holder)) }
@@ -96,7 +98,8 @@ func inferTermEnd(lock cluster.Lock, term cluster.Term, laterTerms []cluster.Ter
 	next := slices.IndexFunc(laterTerms, func(other cluster.Term) bool { return other.SlotNumber() == term.SlotNumber() })
 	slices.SortFunc(releaseTimes, time.Time.Compare)
 	for _, release := range releaseTimes {
-		// The next holder's own timestamp may be up to a second earlier than the Released Event.
+		// Allow one second of tolerance, because the next term's start time, which its holder records, may be that much
+		// earlier than this term's Released Event.
 		if !release.Before(term.Since) && (next < 0 || !release.After(laterTerms[next].Since.Add(time.Second))) {
 			return &release
 		}
