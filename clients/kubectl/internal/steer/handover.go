@@ -60,8 +60,9 @@ takes one on another Kubernetes node. You need the right to patch pods.`,
 	return command
 }
 
-// splitOperands splits the operands into the lock and the optional successor pod. In "dlock pay", the first word is the
-// resource type, unless a lock has that name.
+// splitOperands splits the operands into the lock and the optional successor pod. Two operands such as "dlock pay" are
+// ambiguous, because "dlock" is also a name of the resource type. They are read as TYPE LOCK, unless a lock named
+// "dlock" exists. Then they are read as LOCK POD.
 func (c *handOverCommand) splitOperands(operands []string) (locks []string, pod string) {
 	if operands = cli.TrimLockResourceType(operands, 2); len(operands) < 2 {
 		return operands, ""
@@ -213,7 +214,8 @@ func findNewHolder(api cluster.API, lock cluster.Lock, holder cluster.Pod, holde
 		})
 	}
 	if lock.IsMultiCluster() {
-		// A pod of another cluster may acquire the lock before the successor, and only the lock's status shows that.
+		// A pod of another cluster may acquire the lock instead of the requested successor. This cluster's pod
+		// conditions cannot show that, so read the lock's status.
 		status, _ := api.RereadLock(lock)
 		if term, _ := status.RemoteHolder(); status.HasNewerRemoteHolder(holder.FencingToken(name)) {
 			return holderAndToken{term.Pod, fmt.Sprint(term.FencingToken)}, nil

@@ -42,8 +42,8 @@ func (c *handOverCommand) handOverToCluster(ctx context.Context, api cluster.API
 	}
 	withdraw := fmt.Sprintf("To withdraw the request, run kubectl -n %s annotate dlock %s %s-", lock.Metadata.Namespace, name, cluster.HandOverAnnotation)
 	if c.acceptsRunningWithoutLock {
-		// Also annotate the holder's pod directly, because the operator never requests a hand-over from a pod whose
-		// application would keep running without the lock.
+		// The user accepts that the holder's application keeps running without the lock. The operator never asks such a
+		// holder to hand over, so write the request directly to the holder's pod as well.
 		if err := api.RequestHandOver(localHolders[0], name, "."+c.toCluster); err != nil {
 			return fmt.Errorf("%s cannot be asked to hand over: %w\n%s", localHolders[0].Metadata.Name, err, withdraw)
 		}
@@ -64,7 +64,9 @@ func (c *handOverCommand) handOverToCluster(ctx context.Context, api cluster.API
 		return fmt.Errorf("%w\nThe hand-over may still happen. %s", err, withdraw)
 	case len(holders) > 0 && holders[0].Cluster == c.toCluster:
 		text.PrintLinef(out, "%s holds %s in cluster %s with token %d, after %s.", holders[0].Pod, name, c.toCluster, holders[0].FencingToken, rules.FormatElapsed(began, c.Clock.Now()))
-	default: // Redis shows a new holder in this cluster before the holder's pod condition does.
+	default:
+		// The hand-over is done, but the status does not name the new holder yet. If this cluster is the target, the
+		// operator sees the holder in Redis before the holder's pod condition reports it.
 		text.PrintLinef(out, "%s came to cluster %s, after %s.", name, c.toCluster, rules.FormatElapsed(began, c.Clock.Now()))
 	}
 	return nil
