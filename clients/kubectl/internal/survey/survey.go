@@ -28,7 +28,8 @@ const operatorLeaseStaleAge = 30 * time.Second
 // Resource selects what Read lists in addition to the locks.
 type Resource int
 
-// The resources. A command requests at most one of the three that list pods.
+// The resources that Read can list. PodsWithInjectLabel, PodsNamingLocks and AllPods are alternatives, so a command
+// requests at most one of them.
 const (
 	PodsWithInjectLabel Resource = iota
 	// PodsNamingLocks lists the pods with the inject label, and also those that name a lock but lack that label.
@@ -112,7 +113,8 @@ func Read(api cluster.API, clock Clock, scope cluster.Scope, resources ...Resour
 	case s.PodsErr != nil && !cluster.IsRBACDenied(s.PodsErr):
 		return nil, s.PodsErr
 	}
-	// An empty result may mean a missing namespace, because listing in one is not an error.
+	// If nothing was found, check whether the namespace exists. For a namespace that does not, the API server returns
+	// an empty list instead of an error.
 	if !scope.All && len(s.Locks)+len(s.Pods) == 0 {
 		s.IsNamespaceMissing, s.NamespaceErr = api.IsNamespaceMissing(scope.Namespace)
 	}
