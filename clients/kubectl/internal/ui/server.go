@@ -108,8 +108,9 @@ func (s pageServer) streamSnapshots(out http.ResponseWriter, request *http.Reque
 	source, began := startSnapshotSource(ctx, s.get, namespace, s.selector), time.Now()
 	var sent map[string]*lockView
 	for ctx.Err() == nil {
-		// Wait briefly for the first poll of node sets and Events. A reconnecting browser tab is still showing them, so
-		// a snapshot without them would make them flicker.
+		// At the start of a stream, briefly omit the locks until node sets and Events have been polled once. A
+		// reconnecting browser tab still shows that data from its previous stream, so locks without it would make the
+		// page flicker.
 		next := source.snapshot(time.Since(began) < maxSnapshotInterval)
 		all := maps.Clone(next.Locks)
 		for key, lock := range all {
