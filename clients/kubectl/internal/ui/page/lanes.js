@@ -15,13 +15,15 @@ export const MIN_GAP_SECONDS = 2;
 export const endedInFailure = ({ ended = "" }) => ["Vanished", "LostQuorum", "Unhealthy"].includes(ended);
 
 /**
- * Classifies the period without a holder before a term as a pause, as unused, or as a gap, which is a fault.
- * Nothing records whether pods were waiting at the time, so this judges by the lock's current pods.
+ * Classifies the period without a holder that precedes a term. It is "paused" if the lock was paused, "unused" if no
+ * pod wanted the lock, and otherwise a "gap", which is a fault. Nothing records whether pods wanted the lock at that
+ * time, so this guesses from the lock's current pods.
  * @param {Lock} lock @param {Term} term @returns {GapKind}
  */
 export function classifyGapBefore({ pods, podsUnknown, forJobs, turns }, term) {
   if (term.afterPause) return "paused";
-  // Search by slot and token instead of identity, because a shard move is a copy of its first term.
+  // Find the term in the history by slot and fencing token, not by object identity. The caller may pass a copy: a Move,
+  // which groups the terms of several shards, copies the first of them.
   const index = turns.findIndex((each) => slotOf(each) === slotOf(term) && each.fencingToken === term.fencingToken);
   const before = turns.slice(0, index).findLast((each) => slotOf(each) === slotOf(term));
   const hasNoPods = !podsUnknown && !pods.some(isActivePod);
@@ -76,7 +78,8 @@ function trailingGapSegments(lock, last, now) {
   // Nothing records when another cluster began its pause, so show the whole period as paused.
   if (lock.sharing?.pausedElsewhere) return [{ kind: "paused", from, until: now }];
   if (last?.ended === "Suspended") {
-    // Nothing records when a pause ended, so only the current instant is known to be a gap.
+    // A pause ended the last term. Nothing records when the lock was resumed, so show the whole period as paused. If
+    // the lock is resumed and should have a holder, add a gap (a fault) of zero length at the current time.
     /** @type {Segment} */
     const paused = { kind: "paused", from, until: now };
     return isWanted && !lock.suspend ? [paused, { kind: "gap", from: now, until: now }] : [paused];

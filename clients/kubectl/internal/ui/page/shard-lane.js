@@ -6,8 +6,9 @@ import { lanesBySlot } from "./lanes.js";
 import { MOVE_TOLERANCE_MILLIS, sortedUnique } from "./shards.js";
 
 /**
- * Returns the merged lane. A segment is a gap while any shard has a gap, and lists those shards. A held segment starts
- * whenever shards get a new owner, and lists those.
+ * Merges the timelines of all shards into one list of segments. While any shard has a "gap" (a fault: it lacks an
+ * owner), the merged segment is a "gap", and its `shards` are the affected ones. Otherwise it is "held". A new "held"
+ * segment starts whenever shards get a new owner, and its `shards` are the newly acquired ones.
  * @param {Lock} lock @param {number} now @returns {Segment[]}
  */
 export function mergeShardLanes(lock, now) {

@@ -56,7 +56,8 @@ export function renderTimeline(lock, scale, now) {
 }
 
 /**
- * Returns the suffix that distinguishes a pod within its workload. A StatefulSet's ordinal keeps the word before it, because it says little alone.
+ * Shortens a pod name to its last part, such as "x7k2p" for "pay-5d9f8-x7k2p". A StatefulSet ordinal alone would say
+ * little, so the word before it is kept: "shop-pay-0" becomes "pay-0".
  * @param {string} pod
  */
 const shortPodName = (pod) => /[^-]+(-\d{1,3})?$/.exec(pod)?.[0] ?? pod;
