@@ -14,8 +14,9 @@ import (
 // maxConcurrentPreflightChecks limits the number of concurrent checks, and so the load on the image registry.
 const maxConcurrentPreflightChecks = 10
 
-// An imageCheck tests that a sidecar image starts, by running it in a temporary pod. That pod copies the Kubernetes
-// node and settings of modelPod, which has the image or is going to get it.
+// An imageCheck tests that a sidecar image starts, by running it in a temporary pod. modelPod is an application pod
+// that runs this image now, or will after the upgrade. The temporary pod copies its settings, and runs on the same
+// Kubernetes node.
 type imageCheck struct {
 	modelPod cluster.Pod
 	image    string
@@ -59,7 +60,9 @@ func planImageChecks(pods []cluster.Pod, image string) []imageCheck {
 func (c imageCheck) manifest(name string, seconds int) cluster.Object {
 	pod, sidecar := c.modelPod, c.modelPod.Sidecar()
 	env := []cluster.Object{{"name": "HOLDFAST_POD", "value": name}, {"name": "HOLDFAST_INJECT_LABEL", "value": "false"}}
-	if savesLeasesInSharedMemory(pod) { // Add a setting that only an image that can resume leases from shared memory accepts.
+	// Use HOLDFAST_START=Immediately as a version test. A sidecar that is too old to resume leases from shared memory
+	// rejects this value and exits.
+	if savesLeasesInSharedMemory(pod) {
 		env = append(env, cluster.Object{"name": "HOLDFAST_START", "value": "Immediately"})
 	}
 	return cluster.Object{

@@ -270,8 +270,8 @@ func (r planner) whyLeaseCannotBeResumed(pod cluster.Pod, lock cluster.Lock) str
 // mayRunInGVisor guesses from the name of the pod's RuntimeClass whether it runs in gVisor. There, a restarted sidecar
 // loses its locks: gVisor gives each container a new boot_id, so the sidecar discards the saved leases.
 //
-// For a pod with the start policy WhenHeld, any RuntimeClass counts as gVisor. That pod's application would keep
-// running after an unexpected lock loss, at the same time as the next holder's.
+// For a pod with the start policy WhenHeld, any RuntimeClass counts as gVisor, because a wrong guess is dangerous
+// there. After an unexpected lock loss, its application would keep running, at the same time as the next holder's.
 func mayRunInGVisor(pod cluster.Pod) bool {
 	name := pod.Spec.RuntimeClassName
 	return name != nil && (pod.StartsOnlyWhenHoldingLocks() || strings.Contains(*name, "gvisor") || strings.Contains(*name, "runsc"))
@@ -291,8 +291,9 @@ func savesLeasesInSharedMemory(pod cluster.Pod) bool {
 	return pod.SidecarEnv("HOLDFAST_STATE") == "" && pod.SidecarEnv("HOLDFAST_SHARED_MEMORY") != ""
 }
 
-// successorOf returns the best pod to take a lock over, or nil. Pods with the start policy WhenHeld take no part in
-// hand-overs, because the holder's application would keep running without the lock while the successor's starts.
+// successorOf returns the best pod to take a lock over, or nil. A pod with the start policy WhenHeld neither gives nor
+// receives the lock in a hand-over. The old holder's application would keep running without the lock while the new
+// holder's application starts.
 func (r planner) successorOf(holder *plannedPod, lock cluster.Lock, members []*plannedPod) *plannedPod {
 	succession := rules.Succession{Lock: lock, CordonedNodes: r.cordonedNodes, OutdatedPods: r.outdatedPods}
 	for _, m := range members {

@@ -65,7 +65,9 @@ func detectSidecarFailure(before, current cluster.Pod, checkImageEvents func() e
 	old, status := before.SidecarStatus(), current.SidecarStatus()
 	hasEnded := status.State.Terminated != nil
 	switch {
-	case !before.IsSidecarRunning(): // The old sidecar was not running either, so a failure in the status may be its own.
+	case !before.IsSidecarRunning():
+		// The old sidecar was already down before the patch. A failure in the pod's status may still be the old
+		// sidecar's, so it proves nothing about the new one.
 		return nil
 	case hasEnded && status.ContainerID == old.ContainerID:
 		return checkImageEvents()
@@ -117,7 +119,8 @@ func (u *upgrader) rollBack(s step) string {
 		return "It has its old image again, which did not run either. See " + describe
 	}
 	err = u.awaitStable(context.Background(), pod, func(current cluster.Pod) error {
-		// The original container may still be running, if the kubelet never acted on the first patch.
+		// Keep waiting while the status still shows the container of the failed upgrade. The exception is the container
+		// from before the upgrade: if the kubelet never acted on the new image, it still runs and needs no restart.
 		if id := current.SidecarStatus().ContainerID; id == failed.SidecarStatus().ContainerID && id != pod.SidecarStatus().ContainerID {
 			return errors.New("the kubelet has not started the old sidecar again")
 		}
@@ -176,8 +179,8 @@ func (s step) checkPodRecoveredFromRestart(current cluster.Pod) error {
 		case isKept && takesPart && current.FencingToken(lock) != s.pod.FencingToken(lock):
 			return permanentError{lostLockError{lock, s.pod.FencingToken(lock)}}
 		case s.pod.StartsOnlyWhenHoldingLocks() && len(s.lostLocks) > 0:
-			// Require nothing here. A pod with the start policy WhenHeld reacquires its locks one at a time, so it may
-			// not be campaigning for this one yet.
+			// Do not require the pod to hold or campaign for this lock. It has lost a lock as planned, and with the
+			// start policy WhenHeld it reacquires its locks one at a time. So it may not have reached this one yet.
 		case !takesPart && s.pod.HoldsOrCampaigns(lock):
 			return fmt.Errorf("the sidecar neither holds %s nor campaigns for it: %q", lock, current.LockCondition(lock).Message)
 		}

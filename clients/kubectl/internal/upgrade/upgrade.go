@@ -303,7 +303,8 @@ func (u *upgrader) movedToRemoteCluster(holder cluster.Pod, name string) bool {
 	if !slices.ContainsFunc(u.locks, func(lock cluster.Lock) bool { return lock.String() == key && lock.IsMultiCluster() }) {
 		return false
 	}
-	locks, _ := u.api.Locks(cluster.Scope{Namespace: holder.Metadata.Namespace}) // The caller retries after an error.
+	// Ignore an error. The result is then false, and the caller polls again.
+	locks, _ := u.api.Locks(cluster.Scope{Namespace: holder.Metadata.Namespace})
 	return slices.ContainsFunc(locks, func(lock cluster.Lock) bool {
 		return lock.String() == key && lock.HasNewerRemoteHolder(holder.FencingToken(name))
 	})
@@ -335,8 +336,8 @@ func (u *upgrader) replacePod(ctx context.Context, s step, podsBeforeStep []clus
 		return pod.Workload() == s.pod.Workload() && pod.IsSidecarRunning() &&
 			!slices.ContainsFunc(podsBeforeStep, func(old cluster.Pod) bool { return old.Metadata.UID == pod.Metadata.UID })
 	}
-	// Check the old pod too. A proxy may acknowledge a deletion without forwarding it, and a new pod may come from a
-	// scale-up.
+	// A new pod alone does not prove the replacement, because it may come from a scale-up. So also check that the old
+	// pod is terminating: a proxy in front of the API server may acknowledge a deletion without forwarding it.
 	stays := func(pod cluster.Pod) bool {
 		return pod.Metadata.UID == s.pod.Metadata.UID && !pod.IsTerminatingOrFinished()
 	}
