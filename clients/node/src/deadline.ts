@@ -10,7 +10,10 @@ export class Deadline {
   #expiresAt = 0;
   #expiryTimer: NodeJS.Timeout | undefined;
   #timerDueAt = Infinity;
-  /** How long this process has been stalled since renewals became overdue: the total lateness of the expiry timer. */
+  /**
+   * The total time by which the expiry timer has fired late, which measures how long this process was stalled. It
+   * counts only while a renewal is overdue, that is, while the work has half a lease or less left.
+   */
   #accumulatedProcessStallMs = 0;
 
   constructor(private readonly onExpiry: () => void) {}
@@ -50,7 +53,10 @@ export class Deadline {
     this.#expiryTimer = setTimeout(() => (this.workTimeLeftMs() > 0 ? this.#scheduleExpiryCheck() : this.onExpiry()), delay);
   }
 
-  /** Returns how long this process has been stalled since renewals became overdue. */
+  /**
+   * Returns how long this process was blocked or paused while a lease renewal was overdue. That is the lateness of the
+   * earlier expiry timers, plus that of the current one.
+   */
   #totalProcessStallMs(): number {
     return this.#accumulatedProcessStallMs + Math.max(0, now() - this.#timerDueAt);
   }

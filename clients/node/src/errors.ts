@@ -29,9 +29,9 @@ export class UnavailableError extends HoldfastError {
 /**
  * The caller is already running work under the same key, Leader lock or Shards lock. Locks are not reentrant.
  *
- * Listeners, timers and promises inherit the async context, and so the held keys, of the work that triggers them. To
- * let such a function wait for the same key when the work does not await it, wrap it with `AsyncResource.bind` outside
- * the work.
+ * Held keys are tracked in the async context. Listeners, timers and promises inherit that context from the work that
+ * triggers them, so they also count as holding its keys. If the work does not await such a function, the function can
+ * safely wait for the same key. To allow that, wrap it with `AsyncResource.bind` outside the work.
  */
 export class NestedError extends HoldfastError {
   override name = "NestedError";

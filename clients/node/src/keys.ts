@@ -65,7 +65,10 @@ export class KeyCall {
   readonly #qualifiedKeyIds: string[];
   readonly #multiKeyNames: string[] | undefined;
   readonly #limiter: CallLimiter;
-  /** How many keys the call counts toward the pod's limit. It is capped, so that a call with too many reaches the sidecar, which rejects it. */
+  /**
+   * How many keys this call counts toward the pod's limit on held or requested keys. It is at most `MAX_KEYS_PER_CALL`,
+   * so that a call with too many keys does not get stuck at that limit, but reaches the sidecar, which rejects it.
+   */
   readonly #keyCount: number;
   #startedAt = 0;
   /** Whether the call comes from work that holds another key. */
@@ -186,9 +189,10 @@ export class KeyCall {
       }
       const [queue] = queues;
       if (!watchesHolder || !queue) return await this.#reserveKeysAndSend(options);
-      // A call with a zero wait has no deadline in the queue, so it reuses the outcome of the calls ahead of it. If one
-      // was refused since this call began, the holder is alive. If one failed after this call's retry deadline, the
-      // sidecar is unavailable.
+      // A call with `waitMs` 0 waits only until the key's holder proves to be alive, so it has no deadline in the
+      // queue. The results of the calls ahead of it end its wait instead. A "key is held" response since this call
+      // began proves that the holder is alive. A failure after this call's retry deadline shows that the sidecar is
+      // unavailable.
       if (queue.lastRefusal && queue.lastRefusal.endedAt >= this.#startedAt) return undefined;
       if (queue.lastFailure && queue.lastFailure.endedAt >= this.#retryDeadline(options)) this.#failWithErrorOfEarlierCall(queue.lastFailure);
       return await this.#reserveKeysAndSend(options, queue);
@@ -301,8 +305,8 @@ export class KeyCall {
     const { sentAt, retryAfterMs = 0, detail } = this.#lastResponse;
     const [term, response] = await this.#acquireWithRetries(options, { waitFor: "vanished" });
     if (now() >= sentAt + retryAfterMs) return [term, response];
-    // The key was granted before the holder's lease could expire, so a live holder has released it. A call with
-    // ifAvailable must fail in that case.
+    // The key was granted before the previous holder's lease could expire, so that holder was alive and has released
+    // it. A call with ifAvailable may wait only for a crashed holder, so give the key back and fail.
     await term.release(["DELETE", `/v1/leases/${response.leaseId}`]);
     throw new HeldError(detail);
   }
@@ -320,8 +324,10 @@ export class KeyCall {
       else this.#lastResponse = await this.#sendNewRequest(waitMs, signal, waitFields);
       const response = this.#lastResponse;
       const elapsed = now() - this.#startedAt;
-      // After a lost response, a 409 (key is held) normally leads to a new request. With ifAvailable it is final,
-      // because a new request could get the key when its holder releases it, and that call must not wait for a release.
+      // Decide whether a 409 (key is held) fails the call. If it answers a request that was resent after a lost
+      // response, the call normally tries again with a new request. With ifAvailable it fails if the 409 names a
+      // holder, because a new request could get the key when that holder releases it, and such a call must not wait for
+      // a release.
       const isRefusalFinal = (!isResponseMissing || (waitFields && "holder" in response)) && (this.#isNonWaitingRequest || elapsed >= waitMs);
       isResponseMissing = response.status === 0;
       if (response.leaseId) {

@@ -7,8 +7,8 @@ import { Sleeper } from "./sleeper.js";
 /** The lease duration. It matches the real default, which is long enough that a slow test does not lose its lock. */
 const LEASE_MS = 10_000;
 /**
- * How long one acquire request blocks at most. It approximates how long a real sidecar blocks a request with `waitFor:
- * "vanished"`, which waits for the holder's next renewal.
+ * How long one acquire request blocks at most in this fake sidecar. A real sidecar takes about as long to find out
+ * whether a key's holder is still alive (`waitFor: "vanished"`), because it waits for that holder's next renewal.
  */
 const MAX_ACQUIRE_WAIT_MS = 3000;
 /** How long after its last poll a worker is dropped, by lock mode. */

@@ -9,8 +9,9 @@ import { Sleeper } from "./sleeper.js";
 const BATCH_DELAY_MS = 5;
 
 /**
- * One worker's entry in a batch request. Each worker submits its own polls, so that the polls of other workers cannot
- * keep a finished or blocked worker alive in the sidecar.
+ * The poll of one worker (one `lead` call) within a batch request. The sidecar treats a poll as a sign of life. So a
+ * batch contains only the workers that have submitted a poll themselves, and the sidecar still notices when one has
+ * finished or is blocked.
  */
 interface BatchedPoll {
   readonly lock: string;

@@ -134,8 +134,9 @@ export class CallLimiter {
     this.#heldRequestedOrWaitingKeyCount += keys;
     if (!hasPriority && this.#heldOrRequestedKeyCount + keys > MAX_HELD_OR_REQUESTED_KEYS_PER_POD - KEYS_RESERVED_FOR_PRIORITY_CALLS &&
       this.#heldRequestedOrWaitingKeyCount <= MAX_HELD_OR_REQUESTED_KEYS_PER_POD) {
-      // The call only fits by using the part of the pod's key limit that is kept for ifAvailable and nested calls.
-      // Allow that if, after a short delay, the keys of all running and waiting calls still fit into the pod's limit.
+      // This regular call fits into the pod's key limit only by using the reserve for priority calls (ifAvailable and
+      // nested ones). Wait briefly, and then give it priority too if the keys of all running and waiting calls still
+      // fit into the limit.
       await new Sleeper().sleep(RETRY_DELAY_MS, signal);
       hasPriority = this.#heldRequestedOrWaitingKeyCount <= MAX_HELD_OR_REQUESTED_KEYS_PER_POD;
     }
@@ -149,8 +150,9 @@ export class CallLimiter {
   }
 
   /**
-   * Runs `cancelRequest`, and counts it and its keys until it resolves. A cancellation costs the sidecar more than an
-   * acquisition, so regular calls wait while too many are pending.
+   * Runs `cancelRequest`. Until that resolves, it counts as a pending cancellation, and `keys` keys count toward the
+   * pod's key limit. Calls without priority wait while too many cancellations are pending, because a cancellation costs
+   * the sidecar more than an acquisition.
    */
   async trackCancellation(keys: number, cancelRequest: () => Promise<void>): Promise<void> {
     this.#pendingCancellationCount++;

@@ -62,9 +62,10 @@ export class Worker {
   }
 
   /**
-   * Starts the worker's own event stream, unless it was started before. The stream stays open until all work has
-   * settled, because the sidecar treats a closed stream as proof of that. If the batcher's shared stream replaces this
-   * one, the sidecar closes it.
+   * Opens this worker's own stream of server-sent events from the sidecar, unless it was opened before. The client
+   * keeps it open until all work has settled, because the sidecar takes a closed stream as proof that the work has
+   * stopped. When the worker switches to the shared stream of the `PollBatcher`, the sidecar closes the worker's own
+   * stream.
    */
   #ensureEventStream(): void {
     if (this.#hasEventStream) return;
