@@ -20,8 +20,9 @@ class UnavailableError(HoldfastError):
 class NestedError(HoldfastError):
     """The caller is already running work under the same key, Leader lock or Shards lock. Locks are not reentrant.
 
-    A task inherits the context, and so the held keys, of the block that starts it. To let a task that the block does
-    not await wait for the same key, start it with ``context=contextvars.Context()``.
+    Held keys are tracked in a context variable. A task inherits the context of the block that starts it, so it also
+    counts as holding that block's keys. If the block does not await the task, the task can safely wait for the same
+    key. To allow that, start it with ``context=contextvars.Context()``.
     """
 
 

@@ -23,8 +23,9 @@ _ANYIO_JOB_VARIABLES = frozenset({"context", "func", "future"})
 def busy_threads(may_belong_to_work: Callable[[Future], bool]) -> dict[int, ThreadCall]:
     """Returns the calls that other threads are running, by searching the heap instead of reading their stacks.
 
-    The heap does not show which thread runs a pool's call, so those calls get negative keys instead of thread IDs.
-    ``may_belong_to_work`` selects the futures for which AnyIO jobs are looked up.
+    The result is keyed by thread ID. The heap does not show which thread runs a thread pool's call, so those calls get
+    negative numbers as keys instead. A call in an AnyIO thread is found through its asyncio future, and only if
+    ``may_belong_to_work`` returns True for that future, meaning that it may come from the work that holds the lock.
     """
     threads = {thread.ident: thread for thread in threading.enumerate()}
     executors = [sys.modules.get(name) for name in (EXECUTOR_MODULE, "asgiref.current_thread_executor")]

@@ -72,7 +72,9 @@ class KeyCall:
         self._started_at = 0.0
         self._holds_other_key = False  # The call comes from a block that holds another key.
         self._is_non_waiting_request = False  # The request does not wait for a held key, and is not retried.
-        self._watches_holder = False  # The call has no wait, so it waits only until the holder renews or releases.
+        # True for a blocking single-key call with wait=0. If the key is held, such a call waits only to see whether the
+        # holder is alive. It fails when the holder renews, and gets the key if the holder releases it or has crashed.
+        self._watches_holder = False
 
     def __enter__(self) -> Self:
         return self
@@ -116,8 +118,9 @@ class KeyCall:
             raise
         if self._keep_for:
             term.keep_for_release_request = _release_request(term.grant, f"?keepFor={round(self._keep_for * 1000)}ms")
-        # Record the held keys, to detect nested calls. If the lock allows several holders, a nested call may acquire
-        # the same key, so record "" instead of its name.
+        # Record the held keys, so that a nested call for one of them raises NestedError. If the lock allows several
+        # holders (its grants have a "slot"), a nested call for the same key is legal. Then record "", which matches no
+        # key, but still shows nested calls that their caller holds one.
         _held_keys.set((*outer, *((key, term) for key in ([""] if "slot" in term.grant else self._qualified_key_ids))))
         return term
 
@@ -177,9 +180,10 @@ class KeyCall:
                     return None
             if not self._watches_holder:
                 return await self._reserve_and_send()
-            # A call without a wait has no deadline in the queue. Instead it uses the results of the calls ahead of it.
-            # A "key is held" response since this call began shows that the holder is alive. A failure after this call's
-            # retry deadline shows that the sidecar has been unavailable for too long.
+            # A call with wait=0 waits only until the key's holder proves to be alive, so it has no deadline in the
+            # queue. The results of the calls ahead of it end its wait instead. A "key is held" response since this call
+            # began proves that the holder is alive. A failure after this call's retry deadline shows that the sidecar
+            # has been unavailable for too long.
             refusal, failure = queues[0].last_refusal, queues[0].last_failure
             if refusal and refusal.ended_at >= self._started_at:
                 return None
@@ -288,8 +292,8 @@ class KeyCall:
             await self._sidecar.sleep(_random.uniform(0, RETRY_DELAY))
         term = await self._acquire_with_retries({"waitFor": "vanished"})
         if now() < refusal.sent_at + refusal.body["retryAfterMs"] / 1000:
-            # The key was granted before the holder's lease could expire, so a live holder has released it. A call with
-            # blocking=False must fail in that case, so give the key back.
+            # The key was granted before the previous holder's lease could expire, so that holder was alive and has
+            # released it. A call with blocking=False may wait only for a crashed holder, so give the key back and fail.
             await term.release()
             raise HeldError(refusal.body.get("detail"))
         return term
@@ -321,9 +325,10 @@ class KeyCall:
                 await term.release()
                 expired_grants += 1
             elif response.status == 409:
-                # After a lost response, a 409 (key is held) normally leads to a new request. With blocking=False it is
-                # final, because a new request could get the key when its holder releases it, which such a call must
-                # never do.
+                # Decide whether this 409 (key is held) fails the call. If it answers a request that was resent after a
+                # lost response, the call normally tries again with a new request. With blocking=False it fails if the
+                # 409 names a holder, because a new request could get the key when that holder releases it, and such a
+                # call must not wait for a release.
                 is_final = not earlier or (wait_fields and "holder" in response.body)
                 if is_final and (self._is_non_waiting_request or elapsed >= self._wait):
                     raise HeldError(response.body.get("detail"))

@@ -24,7 +24,8 @@ def campaign(sidecar: Sidecar, lock: str) -> Iterator[Worker]:
 async def await_leadership(worker: Worker) -> Term:
     """Polls until the worker is the leader, and returns the term with its background polling already started."""
     sidecar = worker.sidecar
-    # Use a new event, because the previous term's polling job may still be running and clear the old one.
+    # Replace the event that wakes this worker. The polling job of the previous leadership term may still be running. If
+    # it shared the event, it could clear it, and this call would miss a wakeup.
     worker.state_changed = sidecar.runtime.new_event()
     while True:
         # With until=held, an older sidecar responds only when this pod leads, or after 30 seconds. A current one

@@ -145,7 +145,8 @@ class CallLimiter:
         self._queues: WeakValueDictionary[Hashable, KeyQueue] = WeakValueDictionary()
         self._borrowed_permits_by_queue: dict[KeyQueue, int] = {}
         self._keys_in_use: dict[Waiter, int] = {}  # For each call, how many keys it holds or has requested.
-        self._keys_in_use_or_waiting: dict[Waiter, int] = {}  # Also counts the calls that wait in reserve_keys.
+        # The number of keys of each call, like _keys_in_use, but including the calls that still wait in reserve_keys.
+        self._keys_in_use_or_waiting: dict[Waiter, int] = {}
         self._pending_cancellations: set[Waiter] = set()
         self._priority_waiters: OrderedWaiters = OrderedDict()
         self._regular_waiters: OrderedWaiters = OrderedDict()
@@ -171,9 +172,9 @@ class CallLimiter:
                 and not self._fits_pod_key_limit(waiter, has_priority=False)
                 and self._all_calls_fit_pod_key_limit()
             ):
-                # The call only fits by using the part of the pod's key limit that is kept for non-blocking and nested
-                # calls. Allow that if, after a short delay, the keys of all running and waiting calls still fit into
-                # the pod's limit.
+                # This regular call fits into the pod's key limit only by using the reserve for priority calls
+                # (non-blocking and nested ones). Wait briefly, and then give it priority too if the keys of all running
+                # and waiting calls still fit into the limit.
                 await waiter.wait(lambda: False, now() + RETRY_DELAY)
                 has_priority = self._all_calls_fit_pod_key_limit()
             waiting = self._priority_waiters if has_priority else self._regular_waiters

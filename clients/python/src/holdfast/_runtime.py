@@ -36,9 +36,9 @@ def call_wrapping_socket_errors(call: Callable[..., T], *args: object) -> T:
     try:
         return call(*args)
     except (OSError, UnicodeError) as error:  # An invalid host name causes a UnicodeError.
-        # Re-raise an error that comes from a signal handler. Such an error has a Python frame in its traceback, unlike
-        # one from a built-in socket method. gevent's socket methods are written in Python, so for those the error
-        # itself must be inspected too.
+        # Re-raise an error that a signal handler has raised during the call. A handler is Python code, so it adds a
+        # frame to the traceback, whereas a built-in socket method adds none. gevent's socket methods are Python code
+        # too, so for those, also check whether the error looks like a socket error.
         has_frames = getattr(error.__traceback__, "tb_next", None)
         if has_frames and isinstance(error, OSError) and (inspect.isbuiltin(call) or not _is_socket_error(error)):
             raise
@@ -144,8 +144,8 @@ class ThreadRuntime:
             if not self._timer_running_lock.locked():
                 self.start(self._run_timer)
         except BaseException:
-            # Unschedule the job. Otherwise a later timer thread would run it, and start renewing a key that is not in
-            # use.
+            # Starting the timer thread failed or was interrupted, so the caller gets no cancel function. Unschedule the
+            # job. Otherwise a later timer thread would run it, and start renewing a key that is not in use.
             self._scheduled_jobs.pop(job, None)
             raise
         return lambda: self._scheduled_jobs.pop(job, None)
@@ -160,7 +160,9 @@ class ThreadRuntime:
                     if due <= now() and self._scheduled_jobs.pop(job, 0) > 0:
                         self.start(job)
             finally:
-                timer_lock.release()  # Use the local, because a fork under gevent may have replaced the attribute.
+                # Release the same lock object that was acquired above. A fork under gevent may have replaced
+                # self._timer_running_lock since then.
+                timer_lock.release()
 
     async def send(self, sock: socket.socket, data: bytes, connect_to: tuple[str, int] | None, timeout: float) -> None:
         sock.settimeout(timeout)

@@ -88,8 +88,8 @@ def _describe_stack(stack: list[tuple[str, FrameType]]) -> ThreadCall:
 
 def describe_call(values: list[object], *, is_pool: bool) -> ThreadCall:
     """Builds a ``ThreadCall`` from the contexts and futures among the values that a pool stores for one call."""
-    # The done callbacks of an executor's future refer to the asyncio future, unless the call came from a plain
-    # submit().
+    # Find the asyncio futures that wait for this call. asyncio links its future to the executor's future through a done
+    # callback, so search those callbacks. A call from a plain executor.submit() has no asyncio future.
     jobs = [getattr(value, "_done_callbacks", None) for value in values if isinstance(value, concurrent.futures.Future)]
     links = [each for job in jobs for each in job or () if "asyncio" in str(getattr(each, "__module__", ""))]
     futures = [value for value in (*values, *objects_captured_by(links)) if isinstance(value, asyncio.Future)]

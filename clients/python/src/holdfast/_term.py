@@ -16,9 +16,9 @@ from ._validity import Validity
 RENEWALS_PER_LEASE = 3
 POLLS_PER_LEASE = 10  # The fallback for older sidecars, whose responses have no pollAfterMs.
 _HANDING_OVER_REASON = "this pod is handing over"
-# How many seconds the lease is still renewed after the work was interrupted, while it is unknown whether a busy thread
-# belongs to that work. A thread is only recognized as left over from the work once the asyncio cancellation has reached
-# the await of the thread's call, which takes several event loop iterations.
+# How many seconds renewals continue after async work was interrupted, if a busy thread only might belong to that work.
+# This leaves time to find out. A thread counts as left over from the work only once nothing awaits its call any more,
+# and an asyncio cancellation takes several event loop iterations to reach that await.
 _CANCELLATION_GRACE_PERIOD = 0.1
 # How many seconds work may keep running after its validity has expired before a warning is logged. After a process
 # pause, the lease has already expired when the work first has a chance to notice.
@@ -94,9 +94,10 @@ class Term:
         return LeaseLostError(f"the lease was lost: {self._loss_reason}")
 
     def stop(self, loss_reason: str = "") -> None:
-        """Tells the work to stop. Without a ``loss_reason``, renewals continue, because stopping may take time.
+        """Tells the work to stop, and records the lease as lost if a ``loss_reason`` is given.
 
-        It takes no mutex, because a signal handler may call it.
+        Without one, the lease is still renewed, because the work may need time to stop. This method takes no mutex,
+        because a signal handler may call it.
         """
         self._loss_reason = self._loss_reason or loss_reason
         if not self.is_forked():
@@ -159,8 +160,8 @@ class Term:
         if self.is_released:
             self._callbacks.start_pending()
         elif not isinstance(self._sidecar.runtime, AsyncioRuntime):
-            # Start the watchdog, which runs the callbacks, now. For a key it would otherwise start only with the first
-            # renewal, but Client.close() can stop the work before that.
+            # The watchdog job runs the on_end callbacks, so make sure that it is running. For a key it normally starts
+            # only with the first renewal, but Client.close() can stop the work before that.
             self.start_watchdog()
 
     def start_watchdog(self) -> None:

@@ -62,7 +62,11 @@ class WorkThreadTracker:
             self.to_thread_call_thread_ids.discard(ident)
 
     def record_that_thread_read_validity(self) -> None:
-        """Records that the current thread has called ``Lease.valid_for``, and may rely on the result."""
+        """Records that the current thread has called ``Lease.valid_for``.
+
+        The thread may assume that the lock stays held for the returned time. So while it is busy,
+        ``find_leftover_work`` reports it as possibly running part of the work.
+        """
         self._validity_reader_thread_ids.add(threading.get_ident())
 
     def find_leftover_work(self) -> LeftoverWork:
@@ -76,7 +80,8 @@ class WorkThreadTracker:
         except GcImminentError:
             return self._last_result
         self._validity_reader_thread_ids.intersection_update(calls)
-        # Calls that start later come from tasks that outlive the work, so they do not count as part of it.
+        # Remember which thread pool calls are running at the first search, just after the work has ended. A call that
+        # starts later comes from a task that outlives the work, so it does not count as part of the work.
         if self._futures_at_first_search is None:
             self._futures_at_first_search = {future for call in calls.values() for future in call.futures}
         found = [self._classify_call(call, self._futures_at_first_search) for call in calls.values()]

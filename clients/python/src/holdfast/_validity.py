@@ -15,7 +15,8 @@ class Validity:
     def __init__(self) -> None:
         self._shared_memory = memoryview(mmap.mmap(-1, 3 * 8)).cast("d")
         self._check_due_at = math.inf
-        # How long this process has been stalled since renewals became overdue: the total lateness of the expiry checks.
+        # The total seconds by which the expiry checks came late, which measures how long this process was stalled. It
+        # counts only while a renewal is overdue, that is, while the work has half a lease or less left.
         self._accumulated_stall = 0.0
 
     @property
@@ -54,10 +55,10 @@ class Validity:
         self._shared_memory[_DEADLINE_INDEX] = 0
 
     def schedule_next_check(self) -> float:
-        """Returns the delay after which the caller should call this again.
+        """Records an expiry check, and returns the seconds after which the caller should call this again.
 
-        Renewals count as overdue once the work must stop within half a lease duration. The delays are then short,
-        because a call that comes late shows that this process is stalled.
+        Once the work has half a lease or less left, a renewal is overdue, and the delays become short. The lateness of
+        each call then measures how long this process was stalled, which ``expiry_reason`` reports.
         """
         left = self.work_time_left()
         if left > self.max_validity / 2:
@@ -68,7 +69,10 @@ class Validity:
         return delay
 
     def _total_process_stall_seconds(self) -> float:
-        """Returns how long this process has been stalled since renewals became overdue."""
+        """Returns how long this process was blocked or paused while a lease renewal was overdue.
+
+        That is the lateness of the earlier expiry checks, plus that of the pending one.
+        """
         return self._accumulated_stall + max(0, now() - self._check_due_at)
 
     def expiry_reason(self) -> str:

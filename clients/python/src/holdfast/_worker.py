@@ -72,7 +72,8 @@ class Worker:
         self._lock_state = lock_state
         self._id = os.urandom(16).hex()
         self._batcher: PollBatcher | None = None  # None for run_shards, whose polls are not batched.
-        # The worker's own event stream. If the batcher's shared stream replaces it, the sidecar closes it.
+        # This worker's own stream of server-sent events, which wake it. When the worker switches to the shared stream
+        # of the PollBatcher, the sidecar closes this one.
         self._stream = EventStream(
             sidecar, self.new_request("/events"), lambda: not self._is_batching(), lambda _: self.wake()
         )
