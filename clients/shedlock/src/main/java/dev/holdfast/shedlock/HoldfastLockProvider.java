@@ -126,8 +126,8 @@ public final class HoldfastLockProvider implements ExtensibleLockProvider {
             if (isExtended) {
                 return Optional.of(new HeldTaskLock(key, config));
             }
-            // ShedLock forbids the caller to unlock after extend, even if the extension failed. So unlock here, or the
-            // key would keep being reacquired.
+            // The extension has failed. ShedLock forbids the caller to unlock a lock after calling extend on it, even
+            // after a failure. So unlock here, or this process would keep holding or reacquiring the key.
             doUnlock();
             unlockedExtendedOrExpired.join();
             return Optional.empty();

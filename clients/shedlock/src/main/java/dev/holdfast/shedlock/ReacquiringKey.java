@@ -90,8 +90,8 @@ final class ReacquiringKey {
     }
 
     /**
-     * Releases the key, and cancels a pending reacquisition. That could otherwise take the key after the task has
-     * ended, and make all pods skip the next run.
+     * Releases the key, and cancels any background attempt to reacquire it. Such an attempt could otherwise take the
+     * key after the task has ended, so that all pods would skip the task's next run.
      */
     void close() {
         Lease last;
