@@ -25,8 +25,9 @@ import org.springframework.scheduling.annotation.AsyncAnnotationAdvisor;
 import org.springframework.util.ReflectionUtils;
 
 /**
- * Intercepts {@code @Async} event listeners, so that {@link TermEventPublisher} can wait for them to finish. This
- * post-processor is deliberately unordered, so that it runs after Spring has added the {@code @Async} advice.
+ * Intercepts {@code @Async} event listeners, so that {@link TermEventPublisher} can wait for them to finish. This class
+ * must run after the post-processor that adds the {@code @Async} advice. So it does not implement {@code Ordered},
+ * which makes Spring run it after the ordered post-processors.
  */
 final class AsyncListenerTracker implements BeanPostProcessor {
 

@@ -21,9 +21,9 @@ import org.springframework.util.ReflectionUtils;
 
 /**
  * Keeps {@link Locked} and {@link LeaderOnly} effective for beans in a circular reference. Spring creates the proxy of
- * such a bean early, and passes only the raw bean to the post-processors. Schedulers and message listeners would then
- * call the raw bean, without the lock. This class passes the proxy to the later post-processors instead, as for any
- * other bean. Thread-safe.
+ * such a bean early, and passes only the raw bean to the post-processors. Those that register scheduled methods and
+ * message listeners would then register the raw bean, and its methods would run without the lock. This class passes the
+ * proxy to the later post-processors instead, as for any other bean. Thread-safe.
  */
 final class CircularReferenceProxyPostProcessor implements SmartInstantiationAwareBeanPostProcessor, Ordered {
 

@@ -55,8 +55,8 @@ final class ElectionRunner implements SmartLifecycle {
         default void onRevoked() {}
 
         /**
-         * Whether the calling thread is running one of the application's event listeners, which the end of the term
-         * waits for.
+         * Whether the calling thread is running one of the application's listeners for this term's events. Such a
+         * thread must not wait for the term to end, because the term ends only after its listeners have returned.
          */
         default boolean isRunningOnCurrentThread() {
             return false;
@@ -80,8 +80,8 @@ final class ElectionRunner implements SmartLifecycle {
      * Delays the first run of a scheduled task until this process first becomes the leader. The wait ends at the latest
      * one lease duration after the election started, or after one period of the task, whichever comes first.
      *
-     * <p>It waits even if another pod holds the lock. The sidecar of a pod whose application has not started yet can
-     * hold the lock, and soon hands it over.
+     * <p>The wait continues even if another pod holds the lock. That pod's application may not have started yet, in
+     * which case it does not run the task, and its sidecar soon hands the lock over.
      */
     void delayFirstScheduledRunUntilLeader(FirstRunTracker.FirstRun run) throws InterruptedException {
         long waitStartNanos = System.nanoTime();
@@ -207,8 +207,9 @@ final class ElectionRunner implements SmartLifecycle {
         TermListener termListener = listenerFactory.apply(newTerm);
         listener = termListener;
         latestTerm = newTerm;
-        lease.lost()
-                .thenRun(newTerm::endAndAwaitRuns); // A listener may have swallowed the interrupt, or may still block.
+        // If the lease is lost, end the term and interrupt its @LeaderOnly calls from this callback. The finally block
+        // below may come too late, because a listener may block this thread or swallow its interrupt.
+        lease.lost().thenRun(newTerm::endAndAwaitRuns);
         try {
             termListener.onGranted();
             newTerm.awaitEnd();

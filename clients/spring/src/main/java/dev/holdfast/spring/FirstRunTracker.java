@@ -21,8 +21,9 @@ import org.springframework.util.ClassUtils;
 
 /**
  * Tracks the first run of each {@link LeaderOnly} method that is scheduled relative to startup, as with a fixed rate or
- * delay. That run would come before any leader is elected, so it has to wait for the election. Cron tasks are excluded,
- * because all pods have the same due times, so the previous leader may already have done that run. Thread-safe.
+ * delay. That run can be due before a leader is elected. It would then be skipped, so it waits for the election
+ * instead. A cron task does not wait: it is due at the same time in all pods, so the previous leader may already have
+ * run it. Thread-safe.
  */
 final class FirstRunTracker implements SmartInitializingSingleton {
 

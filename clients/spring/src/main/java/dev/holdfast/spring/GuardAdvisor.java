@@ -150,8 +150,8 @@ final class GuardAdvisor extends StaticMethodMatcherPointcutAdvisor {
 
         private void invokeMethod(Lease lease) throws Exception {
             if (refreshesJpaSessions) {
-                // Refresh the entities only after the fencing token is stored in the database, because until then the
-                // previous holder may still commit.
+                // Reload the JPA entities here, and not as soon as the key is acquired. The previous holder can still
+                // commit changes until runFenced has stored the new fencing token in the database.
                 OpenJpaSessions.refreshEntities();
             }
             hasMethodStarted = true;

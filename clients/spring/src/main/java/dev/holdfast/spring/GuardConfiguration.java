@@ -14,8 +14,9 @@ import org.springframework.core.env.Environment;
 import org.springframework.core.type.AnnotationMetadata;
 
 /**
- * Defines the beans that implement {@link Locked} and {@link LeaderOnly}. They exist even without a sidecar, so that an
- * annotated method never runs without its lock.
+ * Defines the beans that implement {@link Locked} and {@link LeaderOnly}. They are defined even if no sidecar is
+ * configured. An application with an annotated method then fails at startup, instead of silently running that method
+ * without its lock.
  */
 @Configuration(proxyBeanMethods = false)
 @Import(GuardConfiguration.Proxies.class)

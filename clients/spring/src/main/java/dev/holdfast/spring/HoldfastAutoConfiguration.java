@@ -63,7 +63,10 @@ public class HoldfastAutoConfiguration {
                         .orElse(null);
     }
 
-    /** Returns the lock name from a property, or empty if it is not set or the starter is disabled for this client. */
+    /**
+     * Returns the lock name that a property contains. Empty if the property is not set, or if the starter's properties
+     * have no effect (see {@link StarterProperties#isStarterEnabled}).
+     */
     private static Optional<String> configuredLockName(
             @Nullable Holdfast holdfast, Environment environment, String property) {
         return StarterProperties.isStarterEnabled(environment, holdfast)
@@ -71,7 +74,10 @@ public class HoldfastAutoConfiguration {
                 : Optional.empty();
     }
 
-    /** Adds warnings about keys that are not held for the whole transaction that they should protect. */
+    /**
+     * Registers {@link LostUpdateWarnings}, which warns if the application acquires a lock too late or releases it too
+     * early to protect a database transaction.
+     */
     @Configuration(proxyBeanMethods = false)
     @ConditionalOnClass(TransactionSynchronizationManager.class)
     static class TransactionBeans {
@@ -117,7 +123,10 @@ public class HoldfastAutoConfiguration {
         }
     }
 
-    /** Adds Holdfast's lock to the application's providers if {@code holdfast.shedlock-migration} names a DistributedLock of mode Mutex. */
+    /**
+     * Makes each ShedLock {@code LockProvider} of the application take a Holdfast lock in addition to its own. It
+     * applies if {@code holdfast.shedlock-migration} names a DistributedLock of mode Mutex.
+     */
     @Configuration(proxyBeanMethods = false)
     @ConditionalOnClass(LockProvider.class)
     @ConditionalOnSettings({StarterProperties.SIDECAR_URL_PROPERTY, StarterProperties.SHEDLOCK_MIGRATION_PROPERTY})

@@ -23,8 +23,9 @@ import org.springframework.util.ClassUtils;
 import org.springframework.util.ReflectionUtils;
 
 /**
- * Scans a bean's bytecode for self-invocations of its guarded methods, which bypass the proxy. A call is reported only
- * if the calling method uses no other instance of the same class, because that instance could be the proxy.
+ * Scans a bean's bytecode for calls of its {@link Locked} and {@link LeaderOnly} methods on {@code this}. Such calls
+ * bypass the proxy, and so the lock. The scan does not track the receiver of a call. So it skips a calling method that
+ * may use another instance of the same class, because that instance could be the proxy.
  */
 final class SelfInvocationDetector extends ClassVisitor {
 

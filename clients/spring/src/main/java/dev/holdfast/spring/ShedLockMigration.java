@@ -80,8 +80,9 @@ final class ShedLockMigration implements BeanPostProcessor, SmartInitializingSin
     }
 
     /**
-     * Returns a provider for the migration lock, or empty if migration is not configured. This bean can exist without
-     * that configuration, because a Spring AOT build always includes it.
+     * Returns a provider for the lock that {@code holdfast.shedlock-migration} names. Empty if that property is not
+     * set, or the starter is disabled. This post-processor can exist in those cases too, because a Spring AOT build
+     * always includes it.
      */
     private Optional<HoldfastLockProvider> holdfastProviderIfMigrationIsConfigured() {
         return readProperty(StarterProperties.SHEDLOCK_MIGRATION_PROPERTY)
@@ -97,7 +98,11 @@ final class ShedLockMigration implements BeanPostProcessor, SmartInitializingSin
         return StarterProperties.read(applicationContext.getEnvironment(), property);
     }
 
-    /** Wraps one provider bean. It takes both locks, or only the previous one when called from another wrapped bean. */
+    /**
+     * Wraps one of the application's ShedLock providers, so that a task takes both Holdfast's lock and that provider's
+     * lock. If another wrapper delegates to this one, this one takes only the provider's lock, because the outer
+     * wrapper takes Holdfast's.
+     */
     private final class MigratingProviderWrapper implements ExtensibleLockProvider {
 
         private final LockProvider migratingProvider;

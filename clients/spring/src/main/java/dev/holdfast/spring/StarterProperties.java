@@ -45,8 +45,9 @@ final class StarterProperties {
     }
 
     /**
-     * Whether the starter's properties take effect: either {@code holdfast.url} is set, or the client is an in-memory
-     * one and that property is not {@code false}. A sidecar client that the application declares itself is not enough.
+     * Whether the starter's properties take effect. They do if {@code holdfast.url} is set, and never if it is
+     * {@code false}. Without that property, they take effect only for an in-memory client, and not for a
+     * {@code Holdfast} bean that the application has connected to a sidecar itself.
      */
     static boolean isStarterEnabled(Environment environment, @Nullable Holdfast holdfast) {
         return read(environment, SIDECAR_URL_PROPERTY).isPresent()

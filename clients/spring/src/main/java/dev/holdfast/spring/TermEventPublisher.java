@@ -160,7 +160,7 @@ final class TermEventPublisher implements ElectionRunner.TermListener {
         try {
             executor.execute(call);
         } catch (RejectedExecutionException e) {
-            call.run(); // Spring does the same.
+            call.run(); // Run the listener on this thread, as Spring's multicaster does after a rejection.
         }
     }
 

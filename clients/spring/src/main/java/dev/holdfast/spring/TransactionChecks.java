@@ -32,8 +32,8 @@ final class TransactionChecks {
     /**
      * Checks that the method would not join a transaction of the calling thread.
      *
-     * @return true if the thread still has a completed transaction, which the method will suspend, or false if it has
-     *     none
+     * @return false if the thread has no transaction. True if its transaction has committed or rolled back but is still
+     *     bound to the thread, as in an after-commit listener, and the method starts a new one
      * @throws IllegalStateException if the thread has an open transaction, or a completed one that the method would
      *     join
      */
