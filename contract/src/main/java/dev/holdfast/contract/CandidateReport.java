@@ -10,8 +10,9 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The report that a sidecar writes into its pod condition while it does not hold the lock. It is the last part of a
- * {@link ConditionMessage}. The condition's {@code reason} field cannot get new values, and one value covers several
- * causes. So the report may begin with a code, such as {@code unhealthy:}, that identifies the cause.
+ * {@link ConditionMessage}. One value of the condition's {@code reason} field can stand for several causes, and those
+ * values must stay as released versions know them. So the report may begin with a code, such as {@code unhealthy:},
+ * that identifies the cause.
  *
  * @param message the human-readable explanation
  */
@@ -160,8 +161,8 @@ public record CandidateReport(Cause cause, String message) {
     }
 
     /**
-     * Returns a copy whose message adds that the pod is still handing the lock over. That lasts until the validity that
-     * was last granted to the application has expired.
+     * Returns a copy whose message adds that the pod is still handing the lock over. The sidecar has told the
+     * application for how long it may rely on the lock, and the hand-over lasts until that time has passed.
      */
     public CandidateReport handingOver() {
         return new CandidateReport(cause, "hands over: " + message);

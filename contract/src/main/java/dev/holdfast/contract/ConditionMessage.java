@@ -44,11 +44,14 @@ public record ConditionMessage(int nextShards, Set<Flag> flags, String report) {
         WITHOUT_WORKER("without a worker, "),
         /** The sidecar is starved of CPU. Only the kubectl plugin reads this flag. */
         SHORT_OF_CPU("short of CPU, "),
-        /** The pod has the priority {@code failing}, because its containers are not running. */
+        /**
+         * None of the application's containers is running, and one cannot start or has crashed repeatedly. The pod
+         * therefore has the low election priority {@code failing}.
+         */
         FAILING("failing, "),
         /**
-         * The application has never requested this Leader lock. A pod with the start policy {@code WhenHeld} never sets
-         * this flag.
+         * The application has never requested this Leader lock. The sidecar omits this flag in a pod with the start
+         * policy {@code WhenHeld}, whose application starts only once the pod holds the lock.
          */
         NEVER_ASKED("never asked, "),
         /**
@@ -115,7 +118,10 @@ public record ConditionMessage(int nextShards, Set<Flag> flags, String report) {
         return new ConditionMessage(nextShards, flags.stream().filter(isKept).collect(toSet()), report);
     }
 
-    /** Returns a copy that confirms that the sidecar is ready for this new shard count; 0 confirms nothing. */
+    /**
+     * Returns a copy in which the sidecar confirms the upcoming shard count, {@link LockFile#nextShards}. The operator
+     * waits for these confirmations before it changes the count. Pass 0 if there is nothing to confirm.
+     */
     public ConditionMessage readyFor(int shards) {
         return new ConditionMessage(shards, flags, report);
     }

@@ -24,8 +24,8 @@ import java.util.stream.Stream;
  * @param nextShards the upcoming shard count, which sidecars {@linkplain ConditionMessage#readyFor confirm}; 0 if no
  *     change is pending
  * @param leaseLimit the maximum lease duration of a Mutex lock; empty if only the node set limits its leases
- * @param idleUntil the event that ends a new pod's low priority, see {@link IdleUntil}; empty if no pod starts with
- *     that priority, as in the files of older operators
+ * @param idleUntil the event until which a new pod has a low priority in the election, see {@link IdleUntil}; empty if
+ *     new pods get no such priority, as in the files of older operators
  * @param handOverTimeout how long a hand-over waits for a worker; empty for the sidecar's default. In mode Shards, it
  *     comes from {@code spec.shardHandOverTimeout}
  */
@@ -251,7 +251,11 @@ public record LockFile(
                 handOverTimeout);
     }
 
-    /** Returns the maximum lease duration that a sidecar of the current version grants for a key of a Mutex lock. */
+    /**
+     * Returns the maximum lease duration for a key of a Mutex lock: the greater of {@link #leaseLimit} and
+     * {@link #leaseDuration}, capped at the node set's maximum. Without a lease limit, it is the node set's maximum.
+     * Older sidecars do not know the lease limit, and may grant longer leases.
+     */
     public Duration longestKeyLease() {
         Duration max = nodeSet.maxLeaseDuration;
         return leaseLimit
@@ -486,8 +490,8 @@ public record LockFile(
      * @param durable whether the Redis nodes keep all data across a restart
      * @param functions whether sidecars call Redis functions, because they are not allowed to send scripts
      * @param addresses the {@code host:port} of each Redis node, in order
-     * @param external whether users run the Redis nodes, so that an address may lead to a different server, or to
-     *     several
+     * @param external whether the Redis nodes are given by their addresses, instead of being managed as part of the
+     *     node set. Sidecars then cannot assume that an address always leads to one and the same server
      * @param sharing the clusters that share the set; empty if it is not shared
      * @param clusterIps the IP address of each Redis node's
      *     {@linkplain PodContract#clusterIpService ClusterIP Service}, by the node's host name. Unlike the other

@@ -105,8 +105,8 @@ public final class PodContract {
     public static final String RESIGN_ANNOTATION_PREFIX = "resign.holdfast.dev/";
 
     /**
-     * A placeholder pod name for the successor in a {@link ResignRequest}. It is used to make the holder of a suspended
-     * lock release the lock, when no real pod should take over.
+     * The placeholder that a {@link ResignRequest} names as the successor when the lock is being suspended. The holder
+     * must then release the lock, and no real pod should take over.
      */
     public static final String SUSPENDING_SUCCESSOR = "holdfast-suspend";
 
@@ -161,8 +161,8 @@ public final class PodContract {
 
     /**
      * Returns the name of the pod annotation in which the operator records that it has asked this pod to hand the lock
-     * over. The value is the pod's fencing token. For a hand-over that no rollout has caused, the cause follows the
-     * token.
+     * over. The value is the pod's fencing token. Despite its name, the annotation is not only for rollouts. Any other
+     * cause is appended to the token, as in {@code 42 cordon}.
      */
     public static String rolloutAnnotation(String lock) {
         return "rollout.holdfast.dev/" + lock;

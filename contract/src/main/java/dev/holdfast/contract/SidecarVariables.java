@@ -64,7 +64,8 @@ public final class SidecarVariables {
 
     /**
      * The variable with the value that {@link PodContract#MAY_START_ANNOTATION} had when the kubelet created the
-     * container.
+     * container. An empty value tells a restarted sidecar that the application's containers were blocked from starting
+     * at that time.
      */
     public static final String MAY_START = "HOLDFAST_MAY_START";
 
