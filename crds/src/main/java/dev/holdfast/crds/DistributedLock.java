@@ -60,8 +60,8 @@ public class DistributedLock extends CustomResource<DistributedLockSpec, Distrib
     private static final long serialVersionUID = 1;
 
     /**
-     * The CRD's default for {@code status.observedGeneration}. Without a default status, Helm and Flux would treat a
-     * new lock as ready.
+     * The CRD's default for {@code status.observedGeneration}. It differs from every real generation, so Helm and Flux
+     * wait until the operator has written the status. They would treat a new lock without any status as ready.
      */
     static final long UNSET_OBSERVED_GENERATION = -1;
 

@@ -233,8 +233,9 @@ public record DistributedLockSpec(
         @Nullable
         Duration handOverTimeout,
 
-        // This is a separate field from handOverTimeout, for compatibility with the CRDs of earlier releases. Those
-        // reject every edit of a Shards lock that has handOverTimeout, but simply prune a field that they do not know.
+        // Shards locks use this field instead of handOverTimeout, so that they stay editable after a rollback. The CRD
+        // of an earlier release rejects every edit of a Shards lock that has handOverTimeout, but simply prunes a field
+        // that it does not know.
         @JsonPropertyDescription(
                 "How long the hand-over of a shard waits for the shard's current round, which is one call"
                         + " of your work function. From 10s to 24h. The default is 30s. Set it above your longest"
