@@ -15,8 +15,8 @@ import java.util.function.Predicate;
  */
 final class Demo {
     /**
-     * How much longer than {@code leaseDuration} a failover may take on a busy laptop. A failover usually needs only
-     * about 100 ms of it.
+     * How much longer than {@code leaseDuration} a failover may take on a busy laptop. A failover usually takes only
+     * about 100 ms longer than the lease.
      */
     private static final Duration MAX_FAILOVER_TIME_BEYOND_LEASE = Duration.ofMillis(500);
 
@@ -148,7 +148,8 @@ final class Demo {
         monitor.setFastPolling(true);
         int firstSampleIndex = monitor.sampleCount();
         pod.process().thaw();
-        // A request sent while the pod was frozen blocks, so its response is the first one after the thaw.
+        // Check all requests since the freeze, not only those since the thaw. A request to the frozen pod blocks, and
+        // then gets the pod's first response after the thaw.
         Predicate<Sample> isAfterFreeze =
                 sample -> sample.pod().equals(pod.name()) && sample.sentAtNanos() - frozenAt > 0;
         monitor.awaitSample("an answer of the thawed " + pod.name(), firstSampleIndex, RESPONSE_TIMEOUT, isAfterFreeze);

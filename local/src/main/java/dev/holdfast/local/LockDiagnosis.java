@@ -176,8 +176,9 @@ final class LockDiagnosis {
                     : newPodVerdict(
                             pod, CANNOT, "its application does not ask for shards with GET /v1/locks/" + lock.name());
         }
-        // The API does not report whether a sidecar is campaigning. But here all sidecars check the health of the same
-        // application, so if a lock with a quorum stays free, that check must be failing.
+        // Infer whether the appHealth check fails, because the API does not report it. A sidecar does not campaign
+        // while that check fails, and all local sidecars check the same application. So if the lock stays free although
+        // it has a quorum, the check must be failing.
         var health = spec.appHealth();
         if (health != null && termHistory.currentTerms().isEmpty() && hasBeenAcquirableFor(Duration.ZERO)) {
             var check = health.httpGet();

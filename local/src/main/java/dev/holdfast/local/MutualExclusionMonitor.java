@@ -118,7 +118,10 @@ final class MutualExclusionMonitor implements AutoCloseable {
         samples.add(sample);
     }
 
-    /** Records that a pod is about to be killed or frozen, so that it cannot release the lock. */
+    /**
+     * Records that a pod is about to be killed or frozen. Such a pod cannot release the lock, so the monitor counts it
+     * as the holder for the whole {@code validForMs} of its last response.
+     */
     synchronized void recordKillOrFreeze(String pod, long faultNanos) {
         killOrFreezeNanosByPod.computeIfAbsent(pod, _ -> new ArrayList<>()).add(faultNanos);
     }

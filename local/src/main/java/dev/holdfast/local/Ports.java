@@ -7,8 +7,8 @@ import java.net.ServerSocket;
 import java.util.concurrent.ThreadLocalRandom;
 
 /**
- * Allocates free TCP ports, each only once. They are below the operating system's ephemeral port range, so a restarted
- * process finds its port still free.
+ * Allocates free TCP ports, each only once. They are below the operating system's ephemeral port range, so no outgoing
+ * connection can take the port of a process while that process restarts.
  */
 final class Ports {
     /**

@@ -49,8 +49,8 @@ record ShardOwners(int shardCount, List<ObservedTerm> currentTerms) {
     }
 
     /**
-     * Returns the flapping shards that have lost their owner most often within {@link #FLAPPING_WINDOW}. A shard is
-     * flapping if it exceeds {@link #MAX_OWNER_CHANGES_PER_FLAPPING_WINDOW} or
+     * Returns the flapping shard that has lost its owner most often within {@link #FLAPPING_WINDOW}, or all such shards
+     * in a tie. A shard is flapping if it exceeds {@link #MAX_OWNER_CHANGES_PER_FLAPPING_WINDOW} or
      * {@link #MAX_OWNER_CRASHES_PER_FLAPPING_WINDOW}.
      */
     FlappingShards findFlappingShards(List<ObservedTerm> terms, Instant now) {

@@ -112,9 +112,9 @@ record SidecarApiClient(int port) {
     }
 
     /**
-     * Reads a lock's state without side effects. In contrast, the sidecar treats {@link #pollLock} as a request of the
-     * application: it keeps a lock that it holds for the validity in its response, and in mode Shards it registers the
-     * pod as a candidate for shards.
+     * Reads a lock's state without side effects. In contrast, {@link #pollLock} counts as a request from the
+     * application. A sidecar that holds the lock then promises to keep it for the {@code validForMs} in its response.
+     * In mode Shards, that request also makes the pod a candidate for shards.
      */
     LockStateResponse readLockStateWithoutSideEffects(String lock, Duration timeout) throws IOException {
         return LockStateResponse.fromJson(JSON_MAPPER.readTree(send("/v1/locks/" + lock + "/status", null, timeout)));
@@ -124,7 +124,10 @@ record SidecarApiClient(int port) {
         return LockStateResponse.fromJson(JSON_MAPPER.readTree(send("/v1/locks/" + lock, null, timeout)));
     }
 
-    /** Asks the pod to hand over the lock. The pod releases it once the validity that it last granted has expired. */
+    /**
+     * Asks the pod to hand over the lock. The pod releases it only after the {@code validForMs} of its last response to
+     * the application has passed, because the application may work until then.
+     */
     void resign(String lock, Duration timeout) throws IOException {
         send("/v1/locks/" + lock + "/resign", "{}", timeout);
     }
