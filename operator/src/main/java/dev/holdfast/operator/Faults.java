@@ -93,7 +93,7 @@ final class Faults {
     }
 
     /**
-     * Whether all pods of a lock are in phase Pending, and that is a fault.
+     * Whether all pods of a lock are in phase Pending, unless they may just be waiting for the lock.
      *
      * <p>A pod with start mode {@code WhenHeld} is Pending on purpose: its sidecar fails the startup probe until it
      * holds the locks. So the result is false if such a pod is waiting and no sidecar has passed its startup probe. If

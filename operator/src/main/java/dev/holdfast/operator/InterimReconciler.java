@@ -16,8 +16,9 @@ import org.slf4j.LoggerFactory;
  * before the operator's Lease expires.
  *
  * <p>Shortening the operator's leader election Lease would not be a good alternative: the leader would change whenever
- * the API server is slow, and the old leader would list all objects again. If this class runs although there is a
- * leader, it only writes what the leader writes too.
+ * the API server is slow, and each time the old leader would refill its caches by listing all objects.
+ *
+ * <p>It is harmless if this class runs while a leader is still active, because both write the same content.
  */
 final class InterimReconciler implements AutoCloseable {
 

@@ -30,7 +30,8 @@ import java.util.Set;
  * @param dedicatedNodeSetSpec the spec of the RedisNodeSet for a namespace that requests its own Redis nodes, from the chart
  * @param clusterName this cluster's name in node sets that several clusters share; empty if it has no name
  * @param trustsWallClocks whether Redis nodes may rely on wall clocks to leave quarantine early after a majority has
- *     lost its data; if empty, it is true unless the installation was upgraded
+ *     lost its data; if empty, they may, unless the installation was upgraded from an old version (see
+ *     {@link InstallationRecord})
  * @param hostNetworkCidrs the source addresses of the replicas if they run on the host's network; otherwise empty
  */
 record OperatorConfig(

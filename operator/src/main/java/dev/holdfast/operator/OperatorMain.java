@@ -80,8 +80,9 @@ public final class OperatorMain {
     }
 
     /**
-     * Delays the shutdown while the cluster's Redis has no quorum, up to a timeout. If the Redis pods were deleted
-     * together with the operator, their quarantine would otherwise begin only after the next leader has started.
+     * Delays the shutdown while the cluster's Redis has no quorum, up to a timeout. A Redis node that restarts empty
+     * must wait out a quarantine, which starts only when an operator sees that node. If the Redis pods were deleted
+     * together with the operator, exiting at once would postpone that start until the next leader is running.
      */
     static void awaitQuorum(BooleanSupplier isQuorumMissing, Duration timeout) throws InterruptedException {
         if (isQuorumMissing.getAsBoolean()) {

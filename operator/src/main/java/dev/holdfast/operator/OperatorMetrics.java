@@ -53,9 +53,10 @@ final class OperatorMetrics {
     }
 
     /**
-     * Registers the counter of Redis nodes that left quarantine while too few other nodes were readable, so that only
-     * wall clocks kept the fencing tokens in order. It has no labels, so that its series exists before the first
-     * increment, which Prometheus would otherwise miss.
+     * Registers a counter of how often a restarted Redis node left quarantine without learning the latest fencing
+     * tokens from enough other nodes. New tokens then exceed the old ones only if the wall clocks are right. The
+     * counter has no labels, so that its series exists from the start. Otherwise Prometheus would miss the first
+     * increment.
      */
     void registerCounterOfQuarantinesEndedByWallClock(NodeClient nodes) {
         FunctionCounter.builder(

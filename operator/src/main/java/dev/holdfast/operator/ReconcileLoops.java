@@ -244,8 +244,9 @@ final class ReconcileLoops implements AutoCloseable {
     }
 
     /**
-     * Whether all informer caches are filled and up to date. If not, the replica at most keeps Services and labels
-     * pointing at the lock holders, and does not act on the cached state of pods.
+     * Whether all informer caches are filled and up to date. While this is false, the replica does not act on the
+     * cached state of pods. It still points Services and labels at the lock holders if
+     * {@link #areCachesForRoutingCurrent} is true.
      */
     boolean areAllCachesCurrent() {
         return areCachesForRoutingCurrent() && watchTracker.areCurrent();
@@ -284,8 +285,8 @@ final class ReconcileLoops implements AutoCloseable {
     }
 
     /**
-     * Whether the lock has live pods, and all of them use the cluster's Redis for it. Reads the pod
-     * cache, so it works on a standby too.
+     * Whether the lock has live pods, and all of them use the default node set (the cluster's Redis) for this lock.
+     * Reads the pod cache, so it works on a standby too.
      */
     boolean hasPodsOnClusterNodeSet(String namespace, String lock) {
         return lockReconciler.hasPodsAndAllUseClusterNodeSet(namespace, lock);

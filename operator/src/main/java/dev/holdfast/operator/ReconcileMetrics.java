@@ -22,7 +22,8 @@ import java.util.stream.LongStream;
 
 /**
  * Records the Operator SDK's metrics for one instance of the reconcile loops. It replaces the SDK's implementation,
- * because these metric names are released and the SDK has since changed its own. Thread-safe.
+ * because the SDK has renamed its metrics, and Holdfast must keep the names that its earlier releases exported.
+ * Thread-safe.
  */
 final class ReconcileMetrics implements Metrics {
 

@@ -17,10 +17,11 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Publishes whether features are in use that an older operator would break: multi-cluster node sets, paused locks, and
- * paused locks of mode Shards. The chart's admission policy {@code holdfast-rollback} needs this to check a rollback,
- * but cannot read other namespaces. So this task names one example of each feature in the annotations of an empty
- * Secret in the operator's namespace. Not thread-safe.
+ * Publishes whether features are in use that an older operator would break: multi-cluster node sets and paused locks.
+ * Paused locks of mode Shards are also reported separately, because some versions can pause only the other modes. The
+ * chart's admission policy {@code holdfast-rollback} needs this to check a rollback, but cannot read other namespaces.
+ * So this task names one example of each feature in the annotations of an empty Secret in the operator's namespace. Not
+ * thread-safe.
  */
 final class RollbackGuard implements Runnable {
     private static final String SECRET_NAME = "holdfast-rollback";
