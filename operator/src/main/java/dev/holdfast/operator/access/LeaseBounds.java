@@ -11,10 +11,13 @@ import java.util.Optional;
 import java.util.TreeMap;
 
 /**
- * The lease bound of each namespace's logical node set on the cluster's Redis. A lease bound is an upper limit on the
- * leases that can exist in that set, and so the time for which a restarted Redis node must stay in quarantine. A set
- * without an entry is quarantined for the full {@code maxLeaseDuration}. So it is always safe to lose entries, and
- * never safe to revert to older ones.
+ * The lease bound of each namespace's logical node set on the cluster's Redis. A logical set is one namespace's key
+ * space on those Redis nodes, and its lease bound is the longest duration that a lease in it can have. A restarted
+ * Redis node stays in quarantine (out of the set's quorum) for that long, so that the leases that it has forgotten
+ * expire.
+ *
+ * <p>For a set without a bound, the quarantine lasts for the full {@code maxLeaseDuration}. So it is always safe to
+ * lose a bound. It is never safe to revert to an older one, which may be too low.
  *
  * @param boundsBySetUid the lease bound of each logical set, by its uid
  * @param quarantineLastEndedByWallClockAt when the operator last let Redis nodes leave quarantine early by relying on wall clocks

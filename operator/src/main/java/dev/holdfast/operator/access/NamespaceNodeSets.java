@@ -94,7 +94,7 @@ public final class NamespaceNodeSets {
     private final Map<String, Long> nodeNonVotingSinceNanosBySetUid = new HashMap<>();
 
     /**
-     * Creates an instance that learns of the Redis nodes when their node set is first reconciled.
+     * Creates the manager. It knows no Redis nodes until the cluster's RedisNodeSet is first reconciled.
      *
      * @param nodes connects to the Redis nodes
      * @param permitReleaser lets other reconciliations run while one blocks in this class
@@ -272,8 +272,9 @@ public final class NamespaceNodeSets {
 
     /**
      * Creates a logical node set for each of these namespaces that has none, and returns the new ACL users. The Redis
-     * nodes join the quorum of a new set at once, without a quarantine. The caller stores the set's uid only
-     * afterwards, so if the operator exits in between, that uid is never used.
+     * nodes join the quorum of a new set without a quarantine, because its random uid is new and so has no leases. The
+     * caller stores that uid only after this call. If the operator exits before that, the set is abandoned, and the
+     * next attempt uses another uid.
      */
     private List<NodeUser> bootstrapNewLogicalSets(RedisSnapshot redisSnapshot, List<String> namespaces) {
         List<String> without = namespaces.stream()
@@ -310,11 +311,13 @@ public final class NamespaceNodeSets {
     private RedisSnapshot reconcileUsers(
             RedisNodeSet set, NodeSetSecrets secrets, UnaryOperator<List<NodeUser>> change) {
         assert userChangeLock.isHeldByCurrentThread();
+        // The collected errors are discarded. The API server may reject one namespace's Secret forever, and that must
+        // not show in the status of a node set that all namespaces share.
         NodeFiles files = secrets.reconcileUsers(
                 set,
                 record -> record.withUsersAndFunctions(
                         change.apply(record.users()), addRedisFunctionsOfThisVersion(record.functionsFileBase64())),
-                new ApplyErrors()); // Discarded: one namespace may reject its Secret forever.
+                new ApplyErrors());
         RedisSnapshot before = latestSnapshot;
         // The cached status may not show yet that the bootstrap is complete, so also trust the previous snapshot of the
         // same set.
@@ -369,8 +372,9 @@ public final class NamespaceNodeSets {
         assert userChangeLock.isHeldByCurrentThread();
         boolean mayLogIn = !user.passwordHashes().isEmpty();
         if (!mayLogIn && !secrets.areUsersSyncedToMajority(set)) {
-            deletedNamespaceLeaseWaits.remove(
-                    user.uid()); // Restart the wait: most nodes may still accept the old password.
+            // The user's passwords were removed, but a majority of the Redis nodes has not confirmed that yet. Pods may
+            // still log in and renew leases, so restart the wait for those leases to expire.
+            deletedNamespaceLeaseWaits.remove(user.uid());
             return Optional.of(user);
         }
         if (!deletedNamespaceLeaseWaits.hasElapsed(user.uid(), set.getSpec().maxLeaseDuration())) {
@@ -429,8 +433,9 @@ public final class NamespaceNodeSets {
      * into the node states. A node that lost its data is reported as voting only when it votes on all those sets again.
      * Call this only after the bootstrap.
      *
-     * @param ready the nodes whose pods are Ready, and so have lost no data. If such a node does not vote on a
-     *     namespace's set, that namespace is new or has changed its own keys, which must not affect other namespaces
+     * @param ready the names of the nodes whose pods are Ready, and which therefore have lost no data. They need not
+     *     vote on every namespace's set. A missing vote then only means that the namespace is new or has changed its
+     *     own Redis keys, which must not affect other namespaces
      */
     List<Node> refreshVotingNodesPerNamespace(List<Node> seen, Set<String> ready) {
         return withUserChangeLock(() -> {

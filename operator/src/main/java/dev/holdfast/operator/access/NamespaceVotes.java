@@ -43,11 +43,11 @@ record NamespaceVotes(List<Optional<Set<String>>> votingSetUidsByNodeIndex) {
     }
 
     /**
-     * Returns the states of the Redis nodes, adjusted for the namespaces' logical sets. A voting node is reported as
-     * quarantined if it does not vote yet on one of the sets that are required of it, and as unreachable if it did not
-     * respond when its votes were read.
+     * Returns the states of the Redis nodes, adjusted for the namespaces' logical sets. Only nodes in the state Voting
+     * can change. Such a node becomes Unreachable if it did not respond to the query for its logical sets. It becomes
+     * Quarantined if it does not count toward the quorum of all its required sets yet.
      *
-     * @param nodeStates the states of the nodes on the cluster's own set
+     * @param nodeStates the states of the nodes on the RedisNodeSet itself, regardless of any namespace
      * @param requiredSetUidsByNodeName returns the logical sets that a node must vote on, by the node's name
      */
     List<Node> markQuarantinedUnlessVotingOnSets(

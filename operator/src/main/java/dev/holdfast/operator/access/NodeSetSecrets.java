@@ -63,8 +63,9 @@ final class NodeSetSecrets {
      */
     private final Set<String> setsWithUnsyncedUsers = ConcurrentHashMap.newKeySet();
     /**
-     * Passwords that the Redis nodes accept but that may not be in any Secret yet, by set uid and then user uid.
-     * Without this, a namespace that rejects its Secret would get a new password in every reconciliation.
+     * Passwords that the Redis nodes accept but that may not be in any Secret yet, by set uid and then user uid. They
+     * are reused when the write is retried. Otherwise each reconciliation would generate a new password for as long as
+     * the API server rejects a namespace's Secret.
      */
     private final Map<String, Map<String, String>> unwrittenPasswordsBySetAndUser = new ConcurrentHashMap<>();
 
@@ -201,8 +202,9 @@ final class NodeSetSecrets {
      * its original. It also has other Redis nodes, and perhaps longer leases, so its ACL users need new uids.
      */
     private static boolean belongsToSet(RedisNodeSet set, Secret nodeFilesSecret) {
-        // Also check the users' uids, because some backup tools restore the status of a set, or give its objects the
-        // new owner.
+        // The ownership check alone can accept a restored Secret, because some backup tools also restore the set's
+        // status, or point the owner reference at the restored set. So also check whether an ACL user in the Secret has
+        // the uid of another set.
         boolean hasUserOfAnother = NodeFiles.read(Optional.of(nodeFilesSecret)).users().stream()
                 .anyMatch(user -> namespaceOf(user).isEmpty()
                         && !user.uid().isEmpty()
@@ -212,9 +214,12 @@ final class NodeSetSecrets {
 
     /**
      * Whether the password in the sidecars' Secret may come from another node set, for example through a restored
-     * backup, and so must not be reused. True if the Redis ACL user has no password yet, and either
-     * {@code wereSecretsCopied} is true or the sidecars' Secret has no owner reference to this set. So if only the
-     * Secret of the Redis nodes was lost, the sidecars keep their password.
+     * backup, and so must not be reused. This applies only while the Redis ACL user has no password. The password is
+     * then reused only if its Secret has an owner reference to this set, and {@code wereSecretsCopied} is false. So the
+     * sidecars keep their password if the Secret of the Redis nodes was merely deleted.
+     *
+     * @param wereSecretsCopied whether the Secret of the Redis nodes exists, but is incomplete or belongs to another
+     *     set, and this replica knows no valid content for it
      */
     private static boolean mayHavePasswordOfOtherSet(
             RedisNodeSet set, SidecarPassword sidecarPassword, boolean wereSecretsCopied) {

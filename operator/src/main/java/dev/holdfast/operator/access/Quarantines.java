@@ -30,9 +30,10 @@ import org.slf4j.LoggerFactory;
  * Shortens the quarantine of a restarted Redis node, separately for each namespace on the cluster's Redis. The node
  * must wait only for that namespace's lease bound: the longest lease that can exist there.
  *
- * <p>Mutual exclusion depends on two rules. A bound is raised before sidecars get a lock configuration with a longer
- * lease. And the bound for a quarantine is read only after the Redis node has lost its data. In any doubt, the
- * quarantine lasts for {@code maxLeaseDuration}.
+ * <p>Mutual exclusion depends on two rules. First, a bound is raised before sidecars get a lock configuration with a
+ * longer lease. Second, the bound for a quarantine is read only after the Redis node has lost its data. Together they
+ * ensure that the bound covers every lease that the node has forgotten. In any doubt, the quarantine lasts for
+ * {@code maxLeaseDuration}.
  *
  * <p>Thread-safe. Calls block on the API server.
  */
@@ -116,8 +117,9 @@ public final class Quarantines {
      * both keep the highest value. That counter reveals a restore of etcd, and its copy in Redis survives a restart of
      * the operator. Call this method before {@link #reconcileLeaseBounds}.
      *
-     * @param areAllNodesReachable whether all Redis nodes respond. If not, the call does nothing once any earlier call has
-     *     succeeded, because waiting for an unresponsive node would delay the start of a quarantine
+     * @param areAllNodesReachable whether all Redis nodes respond. If false, the synchronization is skipped, because
+     *     waiting for an unresponsive node would delay the start of a quarantine. It is never skipped until it has
+     *     succeeded once
      */
     void syncLeaseBoundsVersionWithRedis(LongFunction<List<Outcome<Long>>> raiseOnNodes, boolean areAllNodesReachable) {
         if (areAllNodesReachable || !hasSyncedLeaseBoundsVersionWithRedis) {
@@ -192,8 +194,9 @@ public final class Quarantines {
      * namespace's stored lease bound and the quarantine that its current lock configurations need.
      *
      * <p>The configurations are checked too, because an older operator that has just lost its leadership may have
-     * written one without raising the bound. They are read before the bound. The bound is raised before a configuration
-     * is replaced, so this order cannot miss a lease.
+     * written one without raising the bound. They must be read before the bound. If a configuration was replaced before
+     * that read, the bound had already been raised to cover it, so the later read of the bound still accounts for its
+     * leases.
      */
     private Duration readRequiredQuarantine(RedisNodeSet set, String uid, String namespace) {
         if (lastKnownLeaseBounds.confirmedLeaseBound(uid).isEmpty()) {

@@ -80,8 +80,8 @@ record SidecarPassword(
         if (!isAccepted || isDue) {
             return withNewPassword(requestedRotation, now);
         }
-        // Ignore the sign of the age. Otherwise users of the namespace could set the timestamp in the Secret to the
-        // distant future, and the old password would then stay valid.
+        // Use the absolute value, so that a write time in the distant future also counts as propagated. That time is
+        // stored in the Secret, where users of the namespace could otherwise edit it to keep the old password valid.
         boolean hasPropagated = Duration.between(passwordWrittenAt, now).abs().compareTo(propagationTimeout) >= 0;
         return hashes.isEmpty() || hasPropagated
                 ? new SidecarPassword(

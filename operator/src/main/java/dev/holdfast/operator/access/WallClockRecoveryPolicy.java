@@ -15,9 +15,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Decides whether a majority of Redis nodes that has lost its data may leave quarantine early. Only wall clocks keep
- * the fencing tokens in order then. So the clocks must agree, and this is allowed at most once per
- * {@code maxLeaseDuration}. Thread-safe.
+ * Decides whether the quarantine may end early after a majority of the Redis nodes has lost its data. The latest
+ * fencing tokens may then be lost, so new ones are derived from wall clocks, and exceed the old ones only if those
+ * clocks are right. So the clocks of the Redis nodes and the operator must agree, and an early end is allowed at most
+ * once per {@code maxLeaseDuration}. Thread-safe.
  */
 final class WallClockRecoveryPolicy {
 
@@ -43,7 +44,7 @@ final class WallClockRecoveryPolicy {
      * Whether Redis nodes may leave quarantine early by relying on wall clocks. One decision is reused for all nodes
      * and sets that had lost their data before it was made. Blocks on calls to Redis and the API server.
      *
-     * @param minTimeSinceDataLoss the minimum time that has passed since the data loss
+     * @param minTimeSinceDataLoss a lower bound on how long ago the Redis node lost its data
      * @param clockOffsets reads each node's wall clock minus the operator's
      */
     boolean mayEndQuarantineEarly(
