@@ -53,9 +53,10 @@ public record AdoptionPermission(
     }
 
     /**
-     * Returns a message with the kubectl command that grants this permission. The message suggests no workaround,
-     * because both are unsafe. Deleting the objects would lose the passwords and the data of the Redis nodes. Setting
-     * the owner by hand would make the webhook accept the lock's pods too early.
+     * Returns a message with the kubectl command that grants this permission. The message deliberately omits the two
+     * workarounds, which are unsafe. Deleting the orphaned objects would lose the passwords and the data of the Redis
+     * nodes. Setting their owner by hand would make the webhook accept a lock's pods before the operator has updated
+     * the lock's Secret.
      */
     String grantInstructions() {
         String create = "kubectl -n " + owner.getMetadata().getNamespace() + " create ";

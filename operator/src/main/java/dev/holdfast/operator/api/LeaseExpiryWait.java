@@ -7,9 +7,10 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.LongSupplier;
 
 /**
- * A timer per key that measures whether enough time has passed, since the last lock holder was gone, for its leases in
- * Redis to expire. No method blocks. The timers exist only in memory, so another replica of the operator starts them
- * again. Thread-safe for different keys.
+ * Timers that tell when leases in Redis have certainly expired, one for each key that the caller chooses. A timer
+ * starts once no holder can renew its lease any more, and runs for slightly longer than the longest lease. No method
+ * blocks. The timers exist only in memory, so they start from zero when another replica of the operator takes over.
+ * Thread-safe for different keys.
  */
 public final class LeaseExpiryWait {
 

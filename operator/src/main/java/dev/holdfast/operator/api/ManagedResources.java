@@ -178,8 +178,9 @@ public final class ManagedResources<R extends HasMetadata, P extends HasMetadata
                 // Add the owner here, because the SDK keeps the owners that a Secret already has.
                 whole.addOwnerReference(owner);
                 // If only the owner changes, the SDK would skip the write, so write it here. If the data differs too,
-                // leave the write to the SDK, which changes both at once. That matters because the webhook accepts a
-                // lock's pods as soon as the lock owns its Secret.
+                // leave the write to the SDK, which changes both at once. The owner must not be set before the data,
+                // because the webhook accepts a lock's pods as soon as the lock owns its Secret, and they would then
+                // mount the outdated data.
                 if (present.getData().equals(((Secret) desired).getData())) {
                     whole = context.getClient().resource(whole).update();
                 }
@@ -205,8 +206,8 @@ public final class ManagedResources<R extends HasMetadata, P extends HasMetadata
      * that the apply fails if somebody else has changed the object since it was cached.
      */
     private void prepareAdoption(R actual, R desired, Context<P> context) {
-        // The cache keeps only the operator's own managedFields entry, so an empty list means that it manages no field
-        // yet.
+        // The cache keeps only the operator's own managedFields entry, so an empty list means that the operator manages
+        // no field of this object yet.
         R taken = actual.getMetadata().getManagedFields().isEmpty()
                 ? Orphans.takeOverManagedFields(
                         context.getClient(),
@@ -235,8 +236,9 @@ public final class ManagedResources<R extends HasMetadata, P extends HasMetadata
         if (desired == null) {
             return isDeletableByThisOperatorVersion.test(owner, actual);
         }
-        // Do not adopt an ownerless object while the lock or node set that would own it is being deleted, because the
-        // garbage collector then orphans objects on purpose.
+        // Do not adopt an ownerless object while the lock or node set that would own it is being deleted. With kubectl
+        // delete --cascade=orphan, the garbage collector removes the owner references on purpose, so that the objects
+        // survive.
         return !Orphans.isOrphan(actual) || (!owner.isMarkedForDeletion() && Orphans.hasLabelsOf(actual, desired));
     }
 }

@@ -37,7 +37,8 @@ public record NodeSetNames(String setName, String namespace) {
     }
 
     /**
-     * Whether the StatefulSet of this name runs one of the set's Redis nodes. A newer version may have added others.
+     * Whether the StatefulSet of this name runs one of the set's Redis nodes. The set may also own StatefulSets for
+     * other purposes, which a newer operator version has created.
      */
     public static boolean isNodeStatefulSet(RedisNodeSet nodeSet, String name) {
         return IntStream.range(0, nodeSet.getSpec().nodes())

@@ -9,9 +9,10 @@ import java.util.HashMap;
 import java.util.Map;
 
 /**
- * An informer event source that notifies the former owners of a deleted object. Response trimming turns the removal of
- * an object's owner reference into a delete event. The SDK would look for the owner in that event, find none, and also
- * leave the object in its index. Thread-safe.
+ * An informer event source that notifies the former owners of a deleted object. The operator's client reports an object
+ * as deleted when it should no longer be cached, for example because its owner reference was removed. The object in
+ * that delete event no longer names its owner. So the SDK would notify no owner, and would leave the object in its
+ * index. This class passes the last indexed version of the object to the SDK instead. Thread-safe.
  *
  * @param <R> the objects' kind
  * @param <P> the kind of the resources that own them

@@ -26,8 +26,9 @@ import java.util.TreeMap;
  * and a cache miss falls back to the API server. Thread-safe.
  *
  * @param cache all Secrets that the operator created
- * @param operatorNamespace the namespace whose Secrets are read untrimmed, because users cannot write them. The nodes'
- *     Secret of the cluster's Redis can reach 1 MiB
+ * @param operatorNamespace the operator's namespace. Its Secrets are read in full, without the size limit that applies
+ *     elsewhere, because the one with the ACL users of the cluster's Redis can reach 1 MiB. That is safe, because users
+ *     cannot write Secrets there
  */
 public record SecretStore(
         KubernetesClient client, InformerEventSource<Secret, RedisNodeSet> cache, String operatorNamespace) {
@@ -59,8 +60,8 @@ public record SecretStore(
      * Reads a Secret from the API server, even if the operator did not create it. Empty if it is missing, or if the
      * operator may not read it.
      *
-     * @throws IllegalStateException on a server error. Unlike a rejected request, it is not reported in a resource's
-     *     status
+     * @throws IllegalStateException on a server error. It replaces the client's exception, which callers would report
+     *     in a resource's status as a rejected request
      */
     public Optional<Secret> readIncludingUnmanaged(String namespace, String name, SecretView view) {
         try {
