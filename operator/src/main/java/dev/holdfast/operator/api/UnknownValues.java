@@ -28,9 +28,11 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Tolerates values that only a newer version of Holdfast knows, such as a new {@code mode}, by deserializing them as
- * absent. Otherwise one such lock would hide the changes of all locks, because a list is deserialized as a whole.
+ * absent. A list response is deserialized as a whole, so one lock with such a value would otherwise keep the operator
+ * from seeing changes to any lock.
  *
- * <p>A resource whose spec has such a value must be left unchanged. An in-memory annotation marks it.
+ * <p>The operator must not modify a resource whose spec has such a value. The deserializer flags that resource with
+ * {@link #UNKNOWN_VALUE_ANNOTATION}, which exists only in memory.
  */
 public final class UnknownValues {
 
