@@ -109,9 +109,9 @@ public final class SelfManagedCertificate extends ServingCertificate {
     }
 
     /**
-     * Watches the MutatingWebhookConfiguration. A tool that replaces it removes the CA bundle, and the API server then
-     * rejects all pods with locks. A new watch begins with the current state, so no change since the last check is
-     * missed.
+     * Watches the MutatingWebhookConfiguration, so that a removed CA bundle is restored quickly. A deployment tool that
+     * replaces the object removes the bundle, and the API server then rejects all pods with locks. A new watch first
+     * delivers the current state, so no change since the last certificate check is missed.
      */
     @Override
     void ensureWatching() {
@@ -225,7 +225,9 @@ public final class SelfManagedCertificate extends ServingCertificate {
                     .get());
         } catch (KubernetesClientException e) {
             if (e.getCode() != HTTP_FORBIDDEN) {
-                throw e; // Retry at the next check. Continuing without the old CA could replace it with a new one.
+                // Abort this check; the next one retries. The configuration has the CAs that the API server trusts.
+                // Without them, a new CA bundle could omit a CA that other replicas still use.
+                throw e;
             }
             log.atWarn()
                     .addKeyValue("cause", String.valueOf(e.getMessage()))
