@@ -28,8 +28,9 @@ import org.slf4j.LoggerFactory;
  * An HTTP/1.1 server that limits the number, memory and duration of its connections. All its state is confined to its
  * event loop.
  *
- * <p>When a limit is reached, it evicts a connection of the client address that uses the most: the one that has been in its current request phase for the longest. So a fast
- * client gets through, however many connections another one leaves unfinished.
+ * <p>When a limit is reached, the server finds the client IP address that uses the most of that resource. It evicts
+ * that client's connection that has been in the same phase (receiving, awaiting the response, or idle) for the longest.
+ * So a fast client gets through, however many requests another client leaves unfinished.
  */
 public final class LimitedHttpServer extends ConnectionLimiter<ClientConnection> {
 
