@@ -126,7 +126,8 @@ final class ClaimTracker {
     }
 
     /**
-     * Stores the pods' current reports, and returns them without the claims that Redis has contradicted.
+     * Stores the leases that the pods currently report, for comparison with the next read of Redis. Returns
+     * {@code pods} without the leases that earlier reads have confirmed as ended.
      *
      * @param slotCount how many holders or shards the lock has
      */

@@ -26,11 +26,11 @@ import java.util.stream.Stream;
  * these problems that applies:
  *
  * <ul>
- *   <li>The containers of a {@code WhenHeld} pod run without the lock. Holdfast can neither stop them nor keep them
- *       from restarting.
- *   <li>Redis contradicts what a pod reports.
+ *   <li>A pod's containers run without the lock, although its start policy {@code WhenHeld} starts them only once it
+ *       holds the lock. Holdfast can neither stop them nor keep them from restarting.
+ *   <li>A pod reports a lease that has ended on Redis, or holds one there without reporting it.
  *   <li>The containers of a {@code WhenHeld} holder do not run.
- *   <li>A holder keeps the lock without a worker.
+ *   <li>A holder keeps the lock, although all workers of its application have exited or stopped polling the sidecar.
  *   <li>The lock has an {@link Outage}.
  *   <li>Pods lack the readiness gate.
  * </ul>
@@ -169,8 +169,9 @@ record DegradedCondition(String reason, String message, List<String> affectedPod
      * @param lock the lock with its previous status
      */
     void recordEventForNewNonReportingPods(EventRecorder events, DistributedLock lock) {
-        // Compare only the first few pods, which the condition's message names. An older CRD prunes degradedPods, so
-        // the remaining pods would seem new in every reconciliation.
+        // Compare only the first few pods, which the condition's message names. With an older CRD, the API server drops
+        // status.degradedPods, so only the message records the pods. Any further pods would then seem new in every
+        // reconciliation.
         if (reason.equals(REASON_POD_NOT_REPORTING)
                 && !affectedPods.stream()
                         .limit(ShardStatus.MAX_LISTED_PODS)

@@ -25,9 +25,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Points the Services and holder labels of all locks at their holders, while the operator's reconcile loops are not
- * running. It uses the caches of the idle lock controller. It makes no calls to Redis and writes no status. Not
- * thread-safe.
+ * Points the Services and holder labels of all locks at their holders while the operator has no active leader, so that
+ * traffic follows a failover even then. It reads the informer caches of this replica's lock controller, which is not
+ * reconciling yet. It makes no calls to Redis and writes no status. Not thread-safe.
  */
 public final class EndpointSync {
 

@@ -131,8 +131,8 @@ final class LockEventSources {
     }
 
     /**
-     * Whether a holder of the lock has no worker. Reads the pods instead of the condition {@code Degraded}, because
-     * that condition may show a different reason.
+     * Whether any holder of the lock reports that all workers of its application have exited or stopped polling the
+     * sidecar. Reads the cached pods, because the lock's {@code Degraded} condition shows only one problem at a time.
      */
     boolean hasHolderWithoutLiveWorker(DistributedLock lock) {
         InformerEventSource<Pod, DistributedLock> cache = podInformer;

@@ -83,7 +83,9 @@ final class LockHistory {
             return;
         }
         if (isLeaseInHistory(holder, terms)) {
-            return; // The stale condition of a former holder, visible now that its successor is gone.
+            // This lease has already been superseded. Its pod still reports it, and looks like the holder again only
+            // because the successor is gone.
+            return;
         }
         Instant since = endReasons.parseTimeOrNow(holder.since());
         if (last >= 0) {

@@ -178,8 +178,8 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
      * from a full reconciliation in two ways:
      *
      * <ul>
-     *   <li>It writes no status, and so cannot time the short wait for the next holder. A lock without a holder
-     *       therefore keeps its last endpoint.
+     *   <li>A lock without a holder keeps its last endpoint. A full reconciliation removes that endpoint after a short
+     *       wait for the next holder. That wait is timed by the lock's status, which this method does not write.
      *   <li>It does not read Redis. A pod that gets traffic only because Redis once showed it as the holder therefore
      *       keeps that traffic.
      * </ul>

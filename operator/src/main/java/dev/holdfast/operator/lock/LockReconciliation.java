@@ -45,10 +45,10 @@ import java.util.function.Supplier;
  * One reconciliation of one lock. {@link #run} lists the steps. Their order maintains three invariants:
  *
  * <ul>
- *   <li>The status records a pause before the pause marker is set on the Redis nodes, so that another replica knows
- *       that it must remove the marker.
- *   <li>The pods are read again after the calls to Redis, which may take seconds. Routing to an outdated holder would
- *       undo the work of {@link EndpointSync}.
+ *   <li>The status records a pause before the operator sets the pause marker, which makes the Redis nodes refuse the
+ *       lock. A replica that takes over thus knows that it must remove the marker.
+ *   <li>The pods are read again after the calls to Redis, which may take seconds. Otherwise traffic could be routed
+ *       back to a former holder after {@link EndpointSync} has routed it to the new one.
  *   <li>The status stops reporting the lock as suspended before the Redis nodes grant it again.
  * </ul>
  */
@@ -298,7 +298,10 @@ final class LockReconciliation {
         }
     }
 
-    /** Returns the reported holders without the claims that Redis has contradicted. */
+    /**
+     * Returns the reported holders without the leases that earlier reads of Redis have shown as ended. The remaining
+     * leases are checked in the background.
+     */
     private LockHolders checkClaimsAgainstRedis(
             LockHolders reported, int slots, NodeSetResolution nodes, ResourceCache<RedisNodeSet> nodeSetCache) {
         Optional<NodeSetInUse> used =

@@ -121,9 +121,10 @@ final class LockResourceApplier {
     }
 
     /**
-     * Throws if the ownerless Secret belongs to a lock that several clusters share, so that the operator does not adopt
-     * it. Such a Secret may come from a backup in a cloned cluster. The webhook keeps the clone's pods away from the
-     * shared lock only as long as the Secret has no owner.
+     * Throws if a Secret without an owner reference belongs to a lock that several clusters share, so that the operator
+     * does not adopt the Secret. This cluster may be a clone that was restored from another cluster's backup, and its
+     * pods must not compete for the shared lock. The webhook keeps them from doing so only while the Secret has no
+     * owner.
      */
     private static void rejectOwnerlessSecretOfSharedLock(LockResources lock, Secret orphan, LockFile.Nodes nodes) {
         if (nodes.sharing().isPresent() || lock.refersToSharedNodeSet(orphan)) {

@@ -255,7 +255,8 @@ final class LockStatusWriter {
     /**
      * Sets the conditions {@code Ready} and {@code NodeSetReady}.
      *
-     * @param notReadyReason why the lock is not Ready, although its pods work
+     * @param notReadyReason a reason to set {@code Ready} to false even though pods can use the lock, such as a pending
+     *     change of the shard count
      * @param restartAdvice a message suffix that names the pods that need a restart; empty if there are none
      */
     private void setReadyConditions(

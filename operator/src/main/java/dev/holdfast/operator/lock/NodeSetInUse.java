@@ -20,7 +20,8 @@ import java.util.regex.Pattern;
  * The node set that the running sidecars of a lock actually use. During a migration, the lock's spec names a different
  * set, which does not have the lock's leases.
  *
- * @param uid the uid of the node set, or of a logical set on its Redis nodes
+ * @param uid the uid of the node set, or of a logical set: one namespace's own keys and Redis user on the cluster-wide
+ *     node set
  * @param clusterNameIfShared the name of this cluster, if it shares the set with others
  */
 record NodeSetInUse(ResourceID nodeSetId, String uid, Optional<String> clusterNameIfShared) {

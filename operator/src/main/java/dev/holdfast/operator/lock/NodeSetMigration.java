@@ -52,8 +52,8 @@ final class NodeSetMigration {
             LockHolders lockHolders) {
         String uid = lock.getMetadata().getUid();
         String set = Objects.requireNonNullElse(lock.getSpec().nodeSet(), PodContract.CLUSTER_NODE_SET);
-        // If a user has damaged the configuration, it names no Redis nodes and so counts as a migration. The operator
-        // then rewrites it once no pod uses it.
+        // The lock must migrate if its configuration does not name the requested Redis nodes. That includes a
+        // configuration that a user has damaged, which the operator therefore rewrites once no pod uses it.
         boolean mustMove = configuration
                 .map(text -> requested instanceof Ready ready
                         && !LockFile.uidIn(Json.parseObject(text))

@@ -20,9 +20,10 @@ import java.util.function.Function;
 import java.util.stream.Stream;
 
 /**
- * An outage of a Leader lock: its Service or readiness gate leads to no pod, or a worker is waiting while no worker is
- * active. A pod that merely fails to report its state does not count as an outage. Every startup and every hand-over
- * causes a brief outage, so {@link OutageTimers} keeps it out of the status until its grace period has passed.
+ * A state in which no pod of a Leader lock does the leader's work. For example, no pod can receive the lock's traffic,
+ * or the holder's application has never requested the lock while a standby's application is waiting for it. A pod that
+ * merely fails to report its state does not count as an outage. Every startup and every hand-over causes a brief
+ * outage, so {@link OutageTimers} keeps it out of the status until its grace period has passed.
  *
  * @param gracePeriod how long a healthy workload may be in this state
  */
@@ -79,8 +80,9 @@ record Outage(DegradedCondition condition, Duration gracePeriod) {
     }
 
     /**
-     * Detects that the program under holdfast-run becomes ready in no pod. This needs its own check, because each term
-     * starts the program again, so the lock always has a holder that appears to be starting.
+     * Detects the outage in which the application becomes ready in no pod, for pods that use holdfast-run. That wrapper
+     * starts the application anew whenever its pod acquires the lock. The lock thus always has a holder that appears to
+     * be starting, so this case needs its own check.
      */
     private static Optional<Outage> detectProgramUnderHoldfastRunNeverReady(
             DistributedLockSpec spec, LockHolders pods) {

@@ -30,12 +30,14 @@ import java.util.function.ToIntFunction;
 import java.util.stream.Collectors;
 
 /**
- * Pauses and resumes locks. A pause marker makes the Redis nodes refuse the lock, so a pause works with sidecars of
- * every version. If the operator's leader changes, the new one continues from the lock's status and the Redis nodes;
- * only the timeouts start again. Thread-safe for different locks.
+ * Pauses and resumes locks. To pause a lock, the operator writes a pause marker into Redis in place of a holder. The
+ * Redis nodes then refuse the lock to all pods, so a pause works with sidecars of every version. If the operator's
+ * leader changes, the new one continues from the lock's status and the Redis nodes; only the timeouts start again.
+ * Thread-safe for different locks.
  *
  * <ol>
- *   <li>The status records {@code barred}, so that a later replica knows that it must remove the pause marker.
+ *   <li>The operator sets the lock's {@code status.barred}, so that a later replica knows that it must remove the pause
+ *       marker.
  *   <li>The operator sets the marker on the free slots, and requests a hand-over from each holder. The request names
  *       the marker as successor, so that no pod gets the released slot.
  *   <li>A holder that does not hand over in time is displaced: the Redis nodes stop renewing its lease. A holder whose
@@ -48,8 +50,8 @@ final class PauseController {
 
     /**
      * How long the holder of a paused lock gets to hand over before the Redis nodes stop renewing its lease. The
-     * request takes a few seconds to reach the sidecar, which then waits at most ten seconds for the validity that it
-     * last granted to its application.
+     * request takes a few seconds to reach the sidecar, which then waits until the validity ({@code validForMs}) that
+     * it last promised to its application has expired. That takes at most ten seconds.
      */
     static final Duration HAND_OVER_TIMEOUT = Duration.ofSeconds(20);
 

@@ -70,10 +70,11 @@ record Routing(
         int unreportedSlots = Math.max(0, spec.holders() - targets.size());
         renewing.stream().filter(Routing::isReady).limit(unreportedSlots).forEach(targets::add);
 
-        // A former holder whose sidecar has not updated its pod condition is marked as unreachable, but only while
-        // every slot has a holder that reports its lease. Those reports prove that pods can reach the API server.
-        // Without this restriction, a sidecar that cannot report would stay marked even after an outage of the API
-        // server has ended. Being marked also makes a sidecar report again, which is needed after a restore of etcd.
+        // A former holder is marked as unreachable in Redis if the operator had to set its pod condition to false, and
+        // its sidecar has not updated the condition since. This applies only while every slot has a holder that reports
+        // its lease, which proves that pods can reach the API server. Otherwise a sidecar that cannot report would stay
+        // marked even after an outage of the API server has ended. The mark also makes the sidecar write its condition
+        // again, which repairs an old condition that a restore of etcd has brought back.
         Predicate<Pod> isSuperseded = pod -> unreportedSlots == 0
                 && markedAsNotHoldingByOperatorAt(pods, pod).isPresent();
         Predicate<Pod> isLost = pod -> LockHolders.isOnLostKubernetesNode(pod)
@@ -101,8 +102,9 @@ record Routing(
             }
         }
 
-        // When a Kubernetes node is lost, only its pods that were Ready get a changed status. So any holder that stays
-        // unready may be on a lost node.
+        // When a Kubernetes node becomes unreachable, Kubernetes updates the status only of those of its pods that were
+        // Ready. A pod that was already unready shows no change, so any holder that stays unready may be on such a
+        // node.
         boolean mayHaveHolderOnLostNode = holders.stream().anyMatch(isLost)
                 || withoutTraffic.stream().anyMatch(renewing::contains)
                 || pods.leases().stream()
@@ -135,9 +137,9 @@ record Routing(
         if (LockHolders.hasReadinessGate(pods.lockName(), holder)) {
             String follows =
                     CandidateReport.campaigning(Optional.of(podName(holder))).conditionMessage();
-            // A standby proves that it can update its pod by naming the holder in its condition, but it names only one.
-            // So with several holders, a recent report of the standby's start or of a hand-over is accepted as proof
-            // too.
+            // A standby normally proves that it can update its pod by naming this holder in its pod condition. But the
+            // condition names only one holder. If the lock has several, any recent transition of the condition, such as
+            // at the standby's start or a hand-over, also counts as proof.
             Duration recently = spec.leaseDuration().plus(MAX_UNREADY_TIME_BEFORE_SUSPECTING_NODE.multipliedBy(2));
             return LockHolders.conditionMessage(pods.lockName(), standby)
                             .report()

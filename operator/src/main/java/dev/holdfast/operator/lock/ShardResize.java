@@ -10,15 +10,16 @@ import java.util.List;
  * the next step.
  *
  * <ol>
- *   <li>The configuration announces the next count, and each sidecar confirms it. An older sidecar never does, so work
- *       continues with the old count.
+ *   <li>The configuration announces the next count, and each sidecar confirms it. A sidecar of an older version never
+ *       confirms it, and the lock then keeps working with the old count.
  *   <li>The lock is paused until the Redis nodes show that all leases have ended.
  *   <li>One write of the configuration changes the count and ends the pause. The Redis nodes then grant the shards
  *       again.
  * </ol>
  *
- * <p>A pod that misses the last step stays paused. A pod that misses all steps is kept from working alongside the
- * others by the roster, the list of the lock's pods on the Redis nodes.
+ * <p>A pod that misses the last step stays paused. A pod that misses all steps keeps the old count, but cannot work
+ * alongside pods with the new one: each pod registers its count in Redis, and cannot join while a pod with a different
+ * count is registered.
  *
  * @param newShardCount the new shard count; 0 if it is not changing
  * @param unconfirmedPods the pods that have not confirmed the new count yet

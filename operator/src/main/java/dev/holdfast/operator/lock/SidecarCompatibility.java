@@ -8,13 +8,16 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Decides whether the file of a Mutex lock marks its {@code maxLeaseDuration} as {@linkplain
- * LockFile.LeaseLimit#isRequired required}. Older sidecars do not enforce that limit: they reject the file if it is
- * required, and silently ignore it if it is optional. The quarantine of restarted Redis nodes is therefore shortened
- * only for a required limit. A wrong decision here never breaks mutual exclusion; it can only keep older sidecars from
- * working.
+ * Decides whether the sidecar configuration file of a Mutex lock marks its {@code maxLeaseDuration} as
+ * {@linkplain LockFile.LeaseLimit#isRequired required}. Older sidecars do not enforce that limit: they reject the file
+ * if it is required, and silently ignore it if it is optional.
  *
- * @param isLeaseLimitRequired whether the limit is marked as required, because no sidecar of the lock seems too old for it
+ * <p>A restarted Redis node stays out of the quorum (in quarantine) until all earlier leases have expired. Only a
+ * required limit shortens that wait, because only then does every running sidecar obey it. A wrong decision here never
+ * breaks mutual exclusion; it can only keep older sidecars from working.
+ *
+ * @param isLeaseLimitRequired whether the limit is marked as required, because no sidecar of the lock seems too old for
+ *     it
  * @param incompatibleImage the image of a sidecar that has rejected the file. It is remembered as long as any pod has
  *     that image or new pods would get it
  */

@@ -134,8 +134,9 @@ final class TrafficRouter {
         long retainMarksUntilNanos = livePodCount > 1 && unreachable.size() == livePodCount
                 ? now + UNREACHABLE_MARK_RETENTION_AFTER_OUTAGE.toNanos()
                 : last.retainMarksUntilNanos;
-        // After an outage, stop keeping the standbys marked as unreachable if a holder has recovered but is unready.
-        // That holder needs a successor, and a successor that is still marked would pass the lock back.
+        // After all pods were unreachable at once, the standbys normally stay marked as unreachable for a while. Stop
+        // that early if a holder is reachable again but not Ready. That holder must hand over, and a successor that is
+        // still marked would hand the lock back.
         boolean keepsMarks = retainMarksUntilNanos - now > 0
                 && routing.trafficTargets().stream().allMatch(pod -> Routing.isReady(pod) || unreachable.contains(pod));
         Set<String> pods = new HashSet<>(keepsMarks ? last.pods : Set.of());
