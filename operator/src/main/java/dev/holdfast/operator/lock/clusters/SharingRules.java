@@ -22,12 +22,12 @@ import java.util.stream.Stream;
 
 /**
  * Prevents a lock from running on a shared node set in one cluster and on other Redis nodes in another cluster. No
- * Redis node could detect that split brain, and each cluster would have its own holder. The rules withhold a lock's
- * first configuration, without which no pod starts:
+ * Redis node could detect that split brain, and each cluster would have its own holder. The operator therefore writes a
+ * lock's first configuration Secret, without which no pod starts, only if these rules allow it:
  *
  * <ol>
- *   <li>A lock that is created after a shared node set of its namespace must name its node set explicitly. It must name
- *       a shared one if another cluster has the lock there.
+ *   <li>If a namespace already has a shared node set, a new lock must set {@code spec.nodeSet} explicitly. It must name
+ *       a shared set if another cluster runs the lock on that set.
  *   <li>A lock on the shared set waits while another cluster reports a lock of the same name on other Redis nodes. This
  *       covers the locks that are older than the set.
  *   <li>Each cluster publishes where its lock runs before it reads the reports of the others. This covers locks that
@@ -156,7 +156,10 @@ public final class SharingRules {
                 .orElse(nodes);
     }
 
-    /** Whether the lock is about to get its first configuration for these nodes. */
+    /**
+     * Whether the sidecars' configuration is about to name these Redis nodes for the first time: the nodes are
+     * resolved, and the current configuration is missing or does not name them.
+     */
     public static boolean isFirstLockFileForNodes(NodeSetResolution nodes, Optional<String> configuration) {
         return nodes instanceof Ready ready
                 && !configuration
