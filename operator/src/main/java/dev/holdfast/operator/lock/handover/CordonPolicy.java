@@ -32,9 +32,9 @@ final class CordonPolicy implements HandoverPolicy {
 
     /**
      * Whether a pod with this earlier failure must wait for its backoff before it takes over from a holder on a
-     * cordoned Kubernetes node. Normally it need not, because the drain must finish. It must wait if the failure is
-     * what moved the lock to a pod on a cordoned node, because the lock would otherwise move back and forth between the
-     * two pods.
+     * cordoned Kubernetes node. Normally it need not, because the drain must finish. The exception is a pod whose own
+     * failure made the operator choose a pod on a cordoned node instead. Without the backoff, the lock would move back
+     * and forth between those two pods.
      */
     @Override
     public boolean mustFailedPodWaitForBackoff(PodFailure failure) {

@@ -19,14 +19,18 @@ sealed interface HandoverPolicy permits UnreadyPolicy, CordonPolicy, RolloutPoli
         };
     }
 
-    /** Whether this cause favors the pod over the holder. The caller checks that the pod can work. */
+    /**
+     * Whether this policy would rather have the pod hold the lock than the current holder. The caller separately checks
+     * that the pod is able to take over.
+     */
     boolean isBetterThanHolder(Succession succession, RankedPod pod, RankedPod holder);
 
     /** The end times of this cause's delays. The pod may be named as successor once all of them have passed. */
     Stream<Instant> handoverDelayEndTimes(Succession succession, HeldLease heldLease, RankedPod pod);
 
     /**
-     * Whether the pods' revisions must be read from the API server, because this cause may move the lock from the holder.
+     * Whether the pods' Deployment or StatefulSet revisions must be read from the API server. They affect the choice of
+     * a successor, so they are needed if this policy may move the lock away from the holder.
      *
      * @param succession a preliminary plan, made without revisions
      */

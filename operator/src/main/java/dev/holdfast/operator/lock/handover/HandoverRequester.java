@@ -217,7 +217,9 @@ public final class HandoverRequester {
             }
         }
         if (pods.leases().size() < lock.getSpec().holders()) {
-            return; // A named pod may be about to acquire the lock.
+            // A slot is free, so a pod that was named as successor may be about to acquire it. It is too early to
+            // report that the pod has failed to do so.
+            return;
         }
         for (RankedPod pod : succession.rankedPods()) {
             Nomination.of(pods.lockName(), pod.pod())

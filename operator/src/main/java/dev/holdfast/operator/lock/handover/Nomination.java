@@ -30,9 +30,9 @@ record Nomination(long token, int attempt, Instant nominatedAt, boolean isFailur
     }
 
     /**
-     * Reads the nomination from the pod's annotation. Empty if the annotation is missing or malformed, or if the
-     * nomination has succeeded: a hand-over request on this pod with a greater fencing token shows that the pod took
-     * and kept the lock.
+     * Reads the pod's annotation that records that it was named as successor. Empty if the annotation is missing or
+     * malformed, or if the nomination has succeeded. It counts as successful if the pod has itself been asked to hand
+     * over a later lease (one with a greater fencing token), because it must have held the lock for that.
      */
     static Optional<Nomination> of(String lock, Pod pod) {
         Matcher found =
@@ -53,8 +53,9 @@ record Nomination(long token, int attempt, Instant nominatedAt, boolean isFailur
     }
 
     /**
-     * Creates the record of a new attempt. A repeated request for the same lease counts as the same attempt, because
-     * the operator may have failed to write the first one.
+     * Creates the record of a new attempt to hand the lock over to this pod. The attempt number does not grow if the
+     * previous record is for the same lease, because the operator may have written that record and then failed to write
+     * the hand-over request.
      */
     static Nomination next(Optional<Nomination> last, long token, Instant now) {
         int attempt = last.map(it -> it.token == token ? it.attempt : Math.min(it.attempt + 1, MAX_ATTEMPT_COUNT))

@@ -20,8 +20,9 @@ record PlannedHandover(HeldLease heldLease, RankedPod successor, HandoverCause c
     record AnnotationPatch(Pod pod, Map<String, String> annotations) {}
 
     /**
-     * The name of the annotation in which the operator keeps a copy of its own request. The copy identifies the author,
-     * because a user may overwrite the request and name another pod for the same token.
+     * The name of the pod annotation in which the operator keeps a copy of its own hand-over request. The pod's current
+     * request came from the operator only if it equals this copy. The fencing token alone cannot show that, because a
+     * user may overwrite the request with another successor for the same token.
      */
     private static String annotationNameForCopyOfOperatorRequest(String lock) {
         return "requested.holdfast.dev/" + lock;

@@ -7,8 +7,9 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * Records that a pod turned unready while it held the lock, or failed after it was named as successor, so that the
- * operator named another pod. It is stored in an annotation of the failed pod.
+ * Records that the operator chose another pod for the lock because this pod failed. The pod either turned unready while
+ * it held the lock, or became unable to work after it was named as successor. The record is stored in an annotation of
+ * the failed pod.
  *
  * <p>Such a pod may look healthy as a standby and then fail again, so its backoff grows with each failure.
  * {@link Nomination} cannot serve this purpose, because it is discarded once the pod has held the lock.

@@ -18,8 +18,8 @@ import java.util.stream.Stream;
  *
  * @param workloadUid the uid of its Deployment or StatefulSet, or an empty string if its revision is unknown
  * @param preferenceRank its rank according to the lock's {@code spec.prefer}; 0 is the best
- * @param wouldYieldBecauseAppNeverRequestedLock whether its sidecar would pass the lock on, because only the applications of other pods
- *     request it
+ * @param wouldYieldBecauseAppNeverRequestedLock whether its sidecar would give the lock up by itself, because its
+ *     application has never requested the lock while another pod's application is requesting it
  */
 record RankedPod(
         Pod pod,

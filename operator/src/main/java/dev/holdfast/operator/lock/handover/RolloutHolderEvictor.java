@@ -11,8 +11,9 @@ import java.time.Duration;
 import java.util.Objects;
 
 /**
- * Evicts a holder with the start policy {@code WhenHeld} that ignores the hand-over request of a rollout. Its sidecar
- * keeps the lock if the application never polls it, while Kubernetes waits for the new pod, so the rollout would never
+ * Evicts a holder with the start policy {@code WhenHeld} that ignores the hand-over request of a rollout. With that
+ * policy, a pod's application starts only once the pod holds the lock. If the old application never polls its sidecar,
+ * that sidecar keeps the lock. The new pod then cannot start, and Kubernetes waits for it, so the rollout would never
  * finish. The evicted pod releases the lock when it terminates, so the two pods never work at the same time.
  * Thread-safe for different locks.
  */
@@ -20,8 +21,9 @@ record RolloutHolderEvictor(KubernetesClient client, EventRecorder events, Lease
     static final Duration POLL_INTERVAL = Duration.ofSeconds(5);
 
     /**
-     * The minimum wait before an eviction. It leaves time for the request to arrive, for the application's next poll,
-     * and for the last granted validity to expire.
+     * The minimum time between a hand-over request and the holder's eviction. It lets the request reach the sidecar,
+     * the application poll the sidecar once more, and the validity ({@code validForMs}) that the sidecar last promised
+     * to the application expire.
      */
     private static final Duration MIN_WAIT_BEFORE_EVICTION = Duration.ofSeconds(30);
 

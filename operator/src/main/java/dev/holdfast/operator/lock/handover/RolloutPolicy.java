@@ -80,8 +80,9 @@ final class RolloutPolicy implements HandoverPolicy {
      * <ul>
      *   <li>A request with a recorded cause other than a rollout. It may be old, and refer to an earlier StatefulSet
      *       pod of the same name.
-     *   <li>A request from before the given pod held the lock and was asked to hand over for being unready. That pod
-     *       only has to wait until {@link Succession#podFailureBackoffEnd}, so that the rollout can finish.
+     *   <li>A request after which the given pod did hold the lock, until it was asked to hand over for being unready.
+     *       Such a pod may be named again after {@link Succession#podFailureBackoffEnd}, so that the rollout can
+     *       finish.
      * </ul>
      */
     @Override
