@@ -272,12 +272,12 @@ public record LockHolders(
     }
 
     /**
-     * Whether the lock is between two holders. The last holder has released it, and no other pod shows yet that it
-     * holds.
+     * Whether the lock is between two holders. The last holder has just released the lock, and no other pod has
+     * reported acquiring it yet.
      *
-     * <p>Meanwhile the label and the endpoint stay on the last holder. kube-proxy applies a first change at once, but a
-     * second change up to a second later. If the operator removed the endpoint first, clients could not reach the next
-     * holder for that second.
+     * <p>Meanwhile the holder label and the Service's endpoint stay on the last holder, so that the endpoint changes
+     * only once. kube-proxy applies one change at once, but delays the next by up to a second. If the operator first
+     * removed the old endpoint and then added the new one, clients could not reach the new holder for that long.
      */
     public boolean isHandoverInProgress(DistributedLock resource, Instant now) {
         if (!leases.isEmpty() || !contradictedLeases.isEmpty() || candidateCount() == 0) {
@@ -410,8 +410,8 @@ public record LockHolders(
     }
 
     /**
-     * Whether the pod reports that all its workers have exited or stopped polling. A holder reports this only if no
-     * other pod takes over.
+     * Whether the pod reports that all workers of its application have exited or stopped polling the sidecar. A holder
+     * does not report this while its sidecar is still looking for a standby to take the lock over.
      */
     public static boolean reportsNoLiveWorker(String lock, Pod pod) {
         return conditionMessage(lock, pod).has(Flag.WITHOUT_WORKER);

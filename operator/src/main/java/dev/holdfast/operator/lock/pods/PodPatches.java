@@ -75,8 +75,9 @@ public final class PodPatches {
      * Returns the change to the pod's deletion cost annotation, or an empty map if it needs none. The annotation makes
      * a ReplicaSet remove the holder last when it scales down. A value that a user has set is kept.
      *
-     * <p>The annotation may be wrong even if the label is right: if a pod loses two locks at once, each reconciliation
-     * still sees the other lock's label.
+     * <p>Call this even if the holder label needs no change. If a pod loses two locks at once, each lock's
+     * reconciliation still sees the other lock's label and keeps the annotation. A later reconciliation must then
+     * remove it.
      */
     private static Map<String, @Nullable Object> deletionCostPatch(Pod pod, String label, boolean holds) {
         String cost = pod.getMetadata().getAnnotations().get(DELETION_COST_ANNOTATION);

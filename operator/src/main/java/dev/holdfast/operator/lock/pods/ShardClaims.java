@@ -91,9 +91,10 @@ public final class ShardClaims {
     }
 
     /**
-     * Whether the lock's history has a later term for this shard. A disconnected pod keeps claiming a shard even after
-     * its successor has released it. Start times are compared as well as tokens, because tokens may restart lower on
-     * other Redis nodes.
+     * Whether the lock's history shows that the shard was acquired again after this pod acquired it. The history is
+     * needed because a disconnected pod keeps reporting a shard, even when the next owner has released it and no longer
+     * reports it. The later term must have a greater fencing token and must not have started earlier, because tokens
+     * may restart lower after a move to other Redis nodes.
      */
     private static boolean isSuperseded(OwnedShard owned, List<Turn> history) {
         return history.stream()

@@ -9,9 +9,9 @@ import java.util.Optional;
 
 /**
  * Tracks the leases of terminating pods, so that the operator can release them once the kubelet reports that all
- * containers have exited. By then the application can no longer work, but the sidecar can no longer release anything
- * either. This is best effort: a lease that this class misses, or drops because it tracks too many pods, simply expires
- * later. Thread-safe.
+ * containers have exited. Releasing is safe then, because the application has stopped. The operator must do it, because
+ * the sidecar has exited too. This is best effort: a lease that this class misses, or drops because it tracks too many
+ * pods, simply expires later. Thread-safe.
  */
 public final class TerminatedPodLeases {
     private static final int MAX_TRACKED_PODS = 256;
