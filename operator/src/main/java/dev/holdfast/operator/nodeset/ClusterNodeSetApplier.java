@@ -34,15 +34,17 @@ import org.slf4j.LoggerFactory;
  * Applies the Helm chart's {@code clusterNodeSet} values to the default RedisNodeSet, which all locks without a
  * {@code nodeSet} use. If the API server rejects some fields, the others are still applied.
  *
- * <p>This class never writes the status, because the bootstrap relies on a new set having none. The reconciler adds
- * {@link #condition} to the status instead. One thread calls {@link #apply}, and any thread may read the condition.
+ * <p>This class never writes the status, because the one-time bootstrap of the Redis nodes recognizes a new set by its
+ * missing status. The reconciler adds {@link #condition} to the status instead. One thread calls {@link #apply}, and
+ * any thread may read the condition.
  */
 final class ClusterNodeSetApplier {
 
     /**
      * The annotation on the node set with a hash of the Helm values that were last applied. Values with the same hash
      * are not applied again, so that users can edit the set. If the API server rejected some fields, their names are
-     * included in the hash. It then never matches the values, so any operator version retries those fields.
+     * hashed too. The stored hash then differs from the hash of the Helm values, so an operator of any version retries
+     * those fields.
      */
     private static final String APPLIED_HASH_ANNOTATION = "holdfast.dev/applied";
 

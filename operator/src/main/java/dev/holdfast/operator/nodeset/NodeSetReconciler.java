@@ -176,8 +176,9 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
     }
 
     /**
-     * Monitors the cluster-wide node set's quarantines while this replica is a standby; see {@link StandbyQuarantineWatch}. Call it
-     * periodically. Blocks on the API server and Redis.
+     * Lets a standby replica of the operator time the quarantines of the cluster-wide node set, that is, how long its
+     * restarted Redis nodes have been kept out of the quorum. See {@link StandbyQuarantineWatch}. Call it periodically.
+     * Blocks on the API server and Redis.
      */
     public void timeQuarantinesAsStandbyReplica(RedisNodeSet cluster) {
         NodeSetNames names = NodeSetNames.of(cluster);

@@ -59,10 +59,11 @@ import java.util.stream.Collectors;
  * steps, whose order follows three rules:
  *
  * <ul>
- *   <li>StatefulSets and pods are read before the Redis nodes are inspected. Otherwise a pod that is replaced in
- *       between would appear to vote, that is, to count toward the quorum.
+ *   <li>StatefulSets and pods are read before the Redis nodes are inspected. Otherwise, if a pod is replaced in
+ *       between, the new pod would appear to count toward the quorum because the old one did.
  *   <li>Keys that stay locked after their release ({@code keepFor}) are copied to a restarted node first. Only then may
- *       its quarantine end early and its pod become Ready, because that allows the next node to be evicted.
+ *       its quarantine end early and its pod become Ready, because a Ready pod allows the next node to be evicted. The
+ *       quarantine is the time for which a restarted node stays out of the quorum.
  *   <li>Quarantine monitoring starts before any pod is changed, because a quarantine is timed from when it is first
  *       observed.
  * </ul>
@@ -277,9 +278,9 @@ final class NodeSetReconciliation {
     }
 
     /**
-     * Takes over the quarantine timers that this replica started as a standby. If the keys that stay locked after their
-     * release ({@code keepFor}) have not been copied to all nodes, the timers restart instead, which leaves time to
-     * retry the copy before the quarantine ends.
+     * Takes over the timers that this replica started as a standby to measure how long restarted Redis nodes have been
+     * in quarantine. The timers restart from zero instead if some node still lacks the keys that stay locked after
+     * their release ({@code keepFor}). That leaves time to retry copying those keys before the node rejoins the quorum.
      */
     private void adoptQuarantineTimersStartedAsStandbyReplica(boolean areKeepForKeysOnAllNodes) {
         if (areKeepForKeysOnAllNodes) {

@@ -20,10 +20,11 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Lets a standby operator start timing the cluster-wide node set's quarantines while the leader is down. A quarantine is
- * timed from when a process first observes it, so after a reboot it would otherwise start only once the old leader's
- * Lease has expired. The standby only measures the time, and ends no quarantine early until it becomes the leader.
- * Thread-safe.
+ * Lets a standby replica of the operator start timing the cluster-wide node set's quarantines while the leader is down.
+ * A quarantine keeps a restarted Redis node out of the quorum, and is timed from when a process first observes it.
+ *
+ * <p>Without this class, the timing after a reboot would start only once the old leader's Kubernetes Lease has expired.
+ * The standby only measures the time, and ends no quarantine early until it becomes the leader. Thread-safe.
  */
 final class StandbyQuarantineWatch {
 

@@ -51,7 +51,8 @@ public interface Tenants {
     List<Node> requireNodesToVoteInAllNamespaces(List<Node> nodeStates, Set<String> readyNodeNames);
 
     /**
-     * Returns the UIDs of the namespaces' logical node sets whose quorum excludes at least one reachable Redis node.
+     * Returns the UIDs of the logical node sets in which at least one reachable Redis node does not count toward the
+     * quorum. A logical node set is one namespace's share of the Redis nodes, with its own keys and quarantine.
      */
     Set<String> logicalSetUidsWithNonVotingNodes();
 
