@@ -16,7 +16,8 @@ import java.util.stream.Stream;
 
 /**
  * The {@code ClustersAgree} condition of a node set that several clusters share: whether all clusters reach the same
- * Redis servers. The comparison is only diagnostic. The lock engine decides which servers vote.
+ * Redis servers. The comparison is only diagnostic: the Redlock engine decides by itself which servers count toward the
+ * quorum.
  */
 public record ClusterAgreement(String reason, String message) {
 

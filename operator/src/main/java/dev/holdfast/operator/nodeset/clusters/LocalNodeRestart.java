@@ -102,8 +102,8 @@ final class LocalNodeRestart {
      * <ul>
      *   <li>The node is quarantined, so it does not count toward the quorum anyway.
      *   <li>The node is unreachable, and its containers are not ready.
-     *   <li>The node runs with an outdated password or certificate. The lock cannot be acquired on such nodes until
-     *       they restart.
+     *   <li>The node runs with an outdated password or certificate. Waiting for the restart lock would deadlock,
+     *       because the operator cannot acquire it on such nodes until they restart.
      * </ul>
      *
      * <p>Any other unreachable node needs the lock, because it may still serve other clusters.

@@ -34,11 +34,12 @@ public final class LocalNodes {
     private final LocalNodeRestart localNodeRestart;
 
     /**
-     * A snapshot of the local node's StatefulSet and pod. It is taken after the objects are applied and before the
-     * Redis nodes are inspected. In the opposite order, a pod that is replaced in between would appear to vote.
+     * A snapshot of the StatefulSet and pod of this cluster's Redis node. It is taken after the objects are applied and
+     * before the Redis nodes are inspected. If it were taken after the inspection, a pod that has just been replaced
+     * would appear to count toward the quorum because its predecessor did.
      *
-     * @param credentialsError why the credentials are unusable, if they are; the node's files and pod template are then left
-     *     unchanged
+     * @param credentialsError why the credentials are unusable, if they are; the node's files and pod template are then
+     *     left unchanged
      */
     public record LocalNodeSnapshot(
             LocalNode node, Optional<String> credentialsError, Optional<StatefulSet> statefulSet, Optional<Pod> pod) {}

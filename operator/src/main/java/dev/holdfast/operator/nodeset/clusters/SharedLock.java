@@ -12,13 +12,15 @@ import java.util.Set;
  * the shared node set, and how many candidate pods it has.
  *
  * @param localClusterExclusionReason why this cluster may not use the node set, if it may not
- * @param isPublishedToOtherClusters whether a quorum of nodes has registered this cluster under its name, and stored its description of the lock
- *     before {@code lockDescriptionsByOtherCluster} were read
- * @param lockDescriptionsByOtherCluster the latest description of the lock from each other cluster, however old, or an empty string if it has none. A
- *     cluster that has never reported is absent
+ * @param isPublishedToOtherClusters whether a quorum of Redis nodes had accepted this cluster's name and stored its
+ *     description of the lock before the other clusters' descriptions were read
+ * @param lockDescriptionsByOtherCluster each other cluster's latest description of the lock, however old. The value is
+ *     an empty string if that cluster's report does not mention the lock. A cluster that has never reported has no
+ *     entry
  * @param unresponsiveClusters the other clusters without a recent report
  * @param pausingClusters the clusters that were pausing the lock when a quorum of nodes last responded
- * @param hasOwnOrOrphanedPauseMarker whether a node has a pause marker that was set by this cluster, or by no listed cluster
+ * @param hasOwnOrOrphanedPauseMarker whether a Redis node has a pause marker that this cluster has set, or that belongs
+ *     to none of the clusters that the node set lists
  * @param contenders the holder and the candidates; empty if too few nodes responded
  */
 public record SharedLock(

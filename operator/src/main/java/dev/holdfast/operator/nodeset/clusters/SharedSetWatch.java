@@ -30,7 +30,8 @@ import org.slf4j.LoggerFactory;
 /**
  * A background thread that represents this cluster in one multi-cluster node set. In each polling round it writes this
  * cluster's report to the Redis nodes, and reads the other clusters' reports and the state of the locks. It also runs a
- * lock engine, so that the set can start and recover while this cluster has no sidecar. Thread-safe.
+ * Redlock engine, as sidecars do, because an engine is what admits new or restarted Redis nodes to the quorum. The set
+ * can thus start and recover while this cluster has no sidecar. Thread-safe.
  */
 final class SharedSetWatch implements AutoCloseable {
 
