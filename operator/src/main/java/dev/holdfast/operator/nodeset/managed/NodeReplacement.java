@@ -226,8 +226,9 @@ public final class NodeReplacement implements NodeSpreader.Evictor {
          * Computes the plan from the update state of each node.
          *
          * @param desiredNodeCount the desired number of nodes; no node is replaced while one lacks a StatefulSet
-         * @param updateStates the nodes in order. Their StatefulSets must be read before the nodes are inspected, so that a
-         *     pod that is replaced in between still counts as the old one
+         * @param updateStates the state of each Redis node, in order. The StatefulSets must be read before the nodes
+         *     are inspected. Otherwise a pod that is replaced in between would appear to be both up to date and, like
+         *     its predecessor, part of the quorum
          */
         static ReplacementPlan of(int desiredNodeCount, List<NodeUpdateState> updateStates) {
             if (updateStates.size() < desiredNodeCount) {

@@ -125,7 +125,8 @@ public final class NodeSetResources {
 
     /**
      * Builds an additional ClusterIP Service for each Redis node; see {@link PodContract#clusterIpService}. The
-     * headless Services are not converted, because an older operator could not change their {@code clusterIP} back.
+     * existing headless Services are not given a cluster IP instead, because after a rollback an older operator could
+     * not make them headless again.
      */
     public List<Service> clusterIpServices() {
         List<Service> services = services();
