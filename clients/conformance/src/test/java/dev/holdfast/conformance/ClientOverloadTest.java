@@ -42,6 +42,10 @@ class ClientOverloadTest extends Scenarios {
         return process.call(kind, "lasting", behavior, wait, keys);
     }
 
+    private static void assertThatTrySucceeds(Language each) {
+        assertThat(call(each.b(), "try", "return", ZERO, each.name()).result()).isEqualTo("ok");
+    }
+
     /** Returns the bodies of pod a's requests that contain this text in their head or body, from now on. */
     private static List<String> requests(Language each, String text) {
         List<String> bodies = new CopyOnWriteArrayList<>();
@@ -242,16 +246,18 @@ class ClientOverloadTest extends Scenarios {
                 holders.subList(900, 1000).forEach(Call::cancel);
                 holders.subList(900, 1000).forEach(Call::result);
 
-                List<Call> later = calls(
-                        400,
-                        i -> i == 150
-                                ? each.b().call("key", "pairs", "nest", LONGEST, each.name())
-                                : call(each.b(), "key", "hold", LONGEST, each.name() + "-later" + i));
+                // Go may start a burst of goroutines in any order, so each try also separates two groups of calls. That
+                // puts the nesting call among the 300 that get a key next, with other calls still queued behind it.
+                // More than 1,000 keys stay in demand. Otherwise the queued calls could use the reserved keys too.
+                calls(150, i -> call(each.b(), "key", "hold", LONGEST, each.name() + "-ahead" + i));
+                assertThatTrySucceeds(each);
+                Call nesting = each.b().call("key", "pairs", "nest", LONGEST, each.name());
+                assertThatTrySucceeds(each);
+                calls(350, i -> call(each.b(), "key", "hold", LONGEST, each.name() + "-behind" + i));
+                assertThatTrySucceeds(each);
 
-                assertThat(call(each.b(), "try", "return", ZERO, each.name()).result())
-                        .isEqualTo("ok");
                 holders.subList(0, 300).forEach(Call::cancel);
-                assertThat(later.get(150).result()).isEqualTo("ok");
+                assertThat(nesting.result()).isEqualTo("ok");
             } finally {
                 each.b().cancelAll();
                 pod.release();
