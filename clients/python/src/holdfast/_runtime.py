@@ -193,8 +193,8 @@ class RestartingTask:
         self._task.add_done_callback(self._on_done)
 
     def _on_done(self, task: asyncio.Task[object]) -> None:
-        # KeyboardInterrupt and SystemExit come from a signal handler, which raises in whichever task happens to be
-        # running, so they also restart the job.
+        # The job restarts after an outside cancellation, KeyboardInterrupt or SystemExit. The last two do not mean
+        # that it failed, because a signal handler raises them in whichever task happens to be running.
         if not task.cancelled() and not isinstance(task.exception(), KeyboardInterrupt | SystemExit):
             self.is_running = False
             task.result()  # Re-raise the job's exception, if any, so that the event loop logs it.

@@ -54,8 +54,8 @@ final class SlotContender {
     private static final int MAX_BACKOFF_EXPONENT = 5;
 
     /**
-     * How often a contender retries after its timeout, if it may have been refused only because of other processes'
-     * failed attempts. See {@link #isPossiblySpuriousRefusal}.
+     * How many times a contender retries after its timeout, if it may have been refused only because of other
+     * processes' failed attempts. See {@link #isPossiblySpuriousRefusal}.
      */
     private static final int MAX_SPURIOUS_REFUSAL_RETRIES = 5;
 

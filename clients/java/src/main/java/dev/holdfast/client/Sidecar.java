@@ -131,9 +131,9 @@ interface Sidecar {
         /**
          * Returns options that wait until the holder renews the key, releases it or turns out to have crashed.
          *
-         * <p>The result has a new request ID, so reuse it for all retries of one request. The sidecar may have granted
-         * the key and restarted before it could respond. It then resumes that lease, and a retry with another ID would
-         * find the key held, as if by another process.
+         * <p>Each call generates a new request ID, so call this once per request, and reuse the options for retries. If
+         * the sidecar grants the key and restarts before it responds, it resumes that lease. A retry with another ID
+         * would then find the key held, as if by another process.
          */
         static WaitOptions waitingUntilHolderRenews() {
             return new WaitOptions(Duration.ZERO, WAIT_UNTIL_HOLDER_RENEWS_OR_VANISHES, newRequestId(), false);

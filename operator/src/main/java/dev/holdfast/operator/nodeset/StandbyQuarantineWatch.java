@@ -24,7 +24,7 @@ import org.jspecify.annotations.Nullable;
  * A quarantine keeps a restarted Redis node out of the quorum, and is timed from when a process first observes it.
  *
  * <p>Without this class, the timing after a reboot would start only once the old leader's Kubernetes Lease has expired.
- * The standby only measures the time, and ends no quarantine early until it becomes the leader. Thread-safe.
+ * A standby can end a quarantine that has run its full length, but only the leader can shorten one. Thread-safe.
  */
 final class StandbyQuarantineWatch {
 

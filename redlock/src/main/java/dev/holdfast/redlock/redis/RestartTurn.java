@@ -11,9 +11,9 @@ import redis.clients.jedis.Protocol.Command;
  * a time. It is a key with a TTL on a quorum of nodes. It protects only availability, and the safety of locks does not
  * depend on it. Calls block for a few round trips.
  *
- * <p>It uses plain Redis keys instead of the lock engine. An engine would store this cluster's signature on the nodes,
- * which confirms that the cluster reaches those servers. A cluster that must not give that confirmation can still take
- * this lease.
+ * <p>It uses plain Redis keys, so that a cluster can take it while its operator must not run a lock engine, for example
+ * because another cluster has the same name. An engine would confirm under that name that the cluster reaches the Redis
+ * servers, which counts toward bootstrapping the node set.
  *
  * @hidden
  */

@@ -58,8 +58,8 @@ record LeaderLock(
 
     /**
      * Whether a request without a worker id is told that this pod holds the lock. Outside a hand-over, this is true
-     * whenever this pod leads. During a hand-over, it is true only while the lock can still be guaranteed to such a
-     * request for some time. The extra time that a worker gets to finish its work does not count.
+     * whenever this pod leads. During a hand-over, it is true only while such a request can still be granted validity.
+     * That ends by the hand-over's original deadline, even if a worker gets extra time to stop.
      */
     boolean isHeldForRequestWithoutWorkerId() {
         return election.leadership() instanceof Leadership.Leading leading
