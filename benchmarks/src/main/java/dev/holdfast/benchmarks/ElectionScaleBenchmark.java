@@ -66,6 +66,12 @@ record ElectionScaleBenchmark(BenchmarkCluster cluster) implements Row {
             return elections / ELECTIONS_PER_DEPLOYMENT;
         }
 
+        /** The default request of a sidecar, or less if the scheduler would otherwise have no room for all pods. */
+        int sidecarMillicores(ClusterHeadroom headroom) {
+            var available = headroom.millicoresPerNode() / deployments() - applicationMillicores;
+            return elector.hasSidecar() ? Math.clamp(available, 1, SIDECAR_MILLICORES) : 0;
+        }
+
         String title() {
             return elector.name() + (applicationMillicores == 0 ? "" : ", requesting " + applicationMillicores + "m");
         }
@@ -197,7 +203,7 @@ record ElectionScaleBenchmark(BenchmarkCluster cluster) implements Row {
                 Both counts cover the time from the applications' start to the end of the measurement. \
                 The number of elections rises until the contestant fails, its pods do not start within %4$s minutes, or the next step would exceed the available memory or a limit of the test cluster.
 
-                The applications request no CPU, except in the rows marked "requesting %5$sm", where those of both contestants request that amount. Each sidecar requests %6$sm in addition. \
+                The applications request no CPU, except in the rows marked "requesting %5$sm", where those of both contestants request that amount. Each sidecar requests %6$sm in addition, which is its default. Where that many pods would not fit, the sidecars divide the rest of the allocatable CPU instead. \
                 The column "CPU weight" is read from the cgroup of one application's container. \
                 In the rows marked "no client", the applications make no calls, as behind a Service or a readiness gate, and the terms come from the locks' status.
 
@@ -254,10 +260,15 @@ record ElectionScaleBenchmark(BenchmarkCluster cluster) implements Row {
         System.err.println("starting " + trial.elections + " elections with " + trial.title() + " ...");
         Measurement result;
         try {
-            var limit = findExceededLimit(trial);
+            var headroom = awaitEmptyCluster();
+            var sidecarMillicores = trial.sidecarMillicores(headroom);
+            var limit = headroom.exceededLimit(
+                    trial.deployments(),
+                    trial.applicationMillicores + sidecarMillicores,
+                    POD_MEBIBYTES + (trial.elector.hasSidecar() ? SIDECAR_MEBIBYTES : 0));
             result = limit.isPresent()
                     ? Measurement.missing(trial.title(), trial.elections, limit.get())
-                    : elect(trial, phase, rows);
+                    : elect(trial, sidecarMillicores, phase, rows);
         } catch (Exception e) {
             if (e instanceof InterruptedException) {
                 Thread.currentThread().interrupt();
@@ -271,25 +282,22 @@ record ElectionScaleBenchmark(BenchmarkCluster cluster) implements Row {
         return result.outcome;
     }
 
-    /** Waits until the cluster has recovered from the previous step, and checks whether this step fits. */
-    private Optional<String> findExceededLimit(Trial trial) throws Exception {
+    /** Waits until the cluster has recovered from the previous step, and returns its free resources. */
+    private ClusterHeadroom awaitEmptyCluster() throws Exception {
         cluster.awaitNoPods();
         var kubectl = cluster.kubectl("default");
         kubectl.output("wait", "--for=condition=Ready", "nodes", "--all", "--timeout=2m");
         var headroom = ClusterHeadroom.read(kubectl);
         System.err.println(headroom);
-        var hasSidecar = trial.elector.hasSidecar();
-        return headroom.exceededLimit(
-                trial.deployments(),
-                trial.applicationMillicores + (hasSidecar ? SIDECAR_MILLICORES : 0),
-                POD_MEBIBYTES + (hasSidecar ? SIDECAR_MEBIBYTES : 0));
+        return headroom;
     }
 
     /** Returns the measurement with running applications. Holdfast's row without a client is added to the rows. */
-    private Measurement elect(Trial trial, Duration phase, List<Measurement> rows) throws Exception {
+    private Measurement elect(Trial trial, int sidecarMillicores, Duration phase, List<Measurement> rows)
+            throws Exception {
         var pods = ElectorPods.create(cluster, trial.elector, name());
         try {
-            if (!deploy(pods, trial)) {
+            if (!deploy(pods, trial, sidecarMillicores)) {
                 System.err.println(pods.kubectl()
                         .run("get", "events", "--field-selector=type=Warning", "--request-timeout=20s")
                         .output());
@@ -313,7 +321,7 @@ record ElectionScaleBenchmark(BenchmarkCluster cluster) implements Row {
     }
 
     /** Creates the Deployments of a step, and returns whether all of their pods became ready in time. */
-    private static boolean deploy(ElectorPods pods, Trial trial) throws InterruptedException {
+    private static boolean deploy(ElectorPods pods, Trial trial, int sidecarMillicores) throws InterruptedException {
         var deadlineNanos = System.nanoTime() + START_TIMEOUT.toNanos();
         for (var i = 0; i < trial.deployments(); i++) {
             var name = "worker-" + i;
@@ -322,7 +330,8 @@ record ElectionScaleBenchmark(BenchmarkCluster cluster) implements Row {
                     IntStream.range(0, ELECTIONS_PER_DEPLOYMENT)
                             .mapToObj(each -> name + "-" + each)
                             .toList(),
-                    trial.applicationMillicores);
+                    trial.applicationMillicores,
+                    sidecarMillicores);
             var earlier = i + 1 - MAX_CONCURRENT_ROLLOUTS;
             if (earlier >= 0 && !pods.awaitRollout("deployment/worker-" + earlier, deadlineNanos)) {
                 return false;

@@ -41,14 +41,17 @@ record ElectorPods(Elector elector, Kubectl kubectl, BenchmarkCluster cluster) {
      * log is a new term.
      *
      * @param millicores the application's CPU request, or 0 for none
+     * @param sidecarMillicores the sidecar's CPU request, if the contestant has a sidecar
      */
-    void deploy(String name, List<String> elections, int millicores) {
+    void deploy(String name, List<String> elections, int millicores, int sidecarMillicores) {
         var hasSidecar = elector.hasSidecar();
         if (hasSidecar) {
             kubectl.create(elections.stream()
                     .map(election -> LOCK_MANIFEST.replace("NAME", election))
                     .collect(Collectors.joining()));
         }
+        var annotations = "holdfast.dev/locks: '%s', holdfast.dev/sidecar-cpu-request: %sm"
+                .formatted(String.join(",", elections), sidecarMillicores);
         var options = "-step=24h -elector=" + elector.flag();
         kubectl.create("""
             apiVersion: apps/v1
@@ -76,7 +79,7 @@ record ElectorPods(Elector elector, Kubectl kubectl, BenchmarkCluster cluster) {
             """.formatted(
                         name,
                         hasSidecar ? ", holdfast.dev/inject: 'true'" : "",
-                        hasSidecar ? "holdfast.dev/locks: '" + String.join(",", elections) + "'" : "",
+                        hasSidecar ? annotations : "",
                         logFile().getParent(),
                         options,
                         "/shared/" + logFile().getFileName(),
