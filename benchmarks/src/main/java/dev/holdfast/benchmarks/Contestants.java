@@ -52,6 +52,7 @@ final class Contestants {
                 new CpuLimitBenchmark(this, home),
                 new OverloadBenchmark(this, home),
                 new PodOverheadBenchmark(this),
+                // This row must be the last, because it stops the test bed's servers.
                 new ElectionScaleBenchmark(cluster));
     }
 

@@ -134,6 +134,10 @@ record ElectionScaleBenchmark(BenchmarkCluster cluster) implements Row {
     public Section run(Testbed testbed, List<Contestant> present, boolean quick) throws Exception {
         var phase = quick ? QUICK_PHASE_DURATION : PHASE_DURATION;
         var rows = new ArrayList<Measurement>();
+        // Free the memory of earlier rows, because free memory limits the largest step. After the row "overload", the
+        // test bed's etcd alone holds gigabytes. This is the last row, so no other row needs those servers.
+        testbed.processes().close();
+        System.gc();
         cluster.awaitNoPods();
         var request = chooseApplicationRequest(ClusterHeadroom.read(cluster.kubectl("default")));
         addRow(rows, measure("none", 0, phase, () -> StepLog.parse("")));
