@@ -85,7 +85,9 @@ class Schedule(Row):
         trial.wait_for("the end of the window", lambda: time.time() > due_of(step) + SHORT_WINDOW + 0.5)
         waiting.terminate()
         waiting.wait()
-        assert "giving up" not in waiting.log(), "false alarm: a pod that only stopped waiting reported a missed run"
+        # Pods that start slowly miss the window of an earlier run, and rightly report that one.
+        false_alarm = re.search(f"giving up .* {utc(due_of(step))}", waiting.log())
+        assert not false_alarm, "false alarm: a pod that only stopped waiting reported a missed run"
 
         assert hung.wait() != 0 and f"{utc(due_of(step))} hangs" in hung.log(), "hidden failure: the run still hangs"
         trial.start(step.pod, WINDOW=str(LONG_WINDOW), JOB_START=utc(next_due()))
