@@ -172,8 +172,11 @@ class Trial:
         self.wait_for("the program to start", lambda: re.search(self.row.ready_log, process.log(), re.DOTALL))
 
     def started(self, plan: Plan) -> Step:
-        """Waits until the planned step has started."""
-        return self.wait_for("a step to start", lambda: plan.step)
+        """Waits until the planned step has started, and its process is in `processes`."""
+        step = self.wait_for("a step to start", lambda: plan.step)
+        # A fast program starts its step before `start` has recorded the process. `start` holds the lock until then.
+        with self._lock:
+            return step
 
     def ended(self, plan: Plan) -> Step:
         """Waits until the planned step has ended."""
