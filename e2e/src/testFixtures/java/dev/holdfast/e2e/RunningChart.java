@@ -219,7 +219,9 @@ final class RunningChart implements AutoCloseable {
 
     /** The operator enforces {@code spread: Required} only if the cluster has a Kubernetes node for each Redis node. */
     List<String> spread() {
-        boolean isEnforced = valuesAt(redisPods(), "/spec/affinity").toString().contains("requiredDuringScheduling");
+        boolean isEnforced = valuesAt(redisPods(), "/spec/topologySpreadConstraints/0/whenUnsatisfiable")
+                .toString()
+                .contains("DoNotSchedule");
         List<String> faults = checkProblems();
         return isEnforced || faults.toString().contains("clusterNodeSet.scheduling.spread")
                 ? List.of("enforced or reported")
