@@ -129,6 +129,13 @@ class NamespaceNodeSetsTest {
                 .orElseThrow();
     }
 
+    /** Retries after a write conflict, as a reconciliation does, because both leaders write the same Secret. */
+    private static Ready provideBesideAnotherLeader(ReconcileLoops leader, TestNamespace namespace) {
+        return await().atMost(AWAIT_TIMEOUT)
+                .ignoreException(SecretStore.SecretConflictException.class)
+                .until(() -> (Ready) leader.namespaceNodeSets.getOrCreateLogicalSet(namespace.name()), _ -> true);
+    }
+
     /** Connects like the namespace's sidecars. */
     private Redlock sidecar(TestNamespace namespace, Ready answer) {
         NodeSet nodes = new NodeSet(
@@ -468,8 +475,8 @@ class NamespaceNodeSetsTest {
             }
         }));
         await().atMost(AWAIT_TIMEOUT).until(() -> calls.get() > 0);
-        Ready ofShop = (Ready) before.namespaceNodeSets.getOrCreateLogicalSet(shop.name());
-        Ready ofBank = (Ready) before.namespaceNodeSets.getOrCreateLogicalSet(bank.name());
+        Ready ofShop = provideBesideAnotherLeader(before, shop);
+        Ready ofBank = provideBesideAnotherLeader(before, bank);
         before.close();
 
         assertThat(provide(shop)).isEqualTo(ofShop);
