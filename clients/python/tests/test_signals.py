@@ -2,6 +2,7 @@
 
 import contextlib
 import errno
+import gc
 import signal
 import socket
 import sys
@@ -35,6 +36,9 @@ def time_limit(error, client):
         client.close()
 
     previous = signal.signal(signal.SIGALRM, handle)
+    # Python discards an exception that is raised in a finalizer. A full collection takes longer than this time limit,
+    # so the signal handler would run in the finalizer of an earlier test's garbage.
+    gc.disable()
     try:
         with pytest.raises(type(error)) as raised:
             signal.setitimer(signal.ITIMER_REAL, 0.05, 2)
@@ -43,6 +47,7 @@ def time_limit(error, client):
     finally:
         signal.setitimer(signal.ITIMER_REAL, 0)
         signal.signal(signal.SIGALRM, previous)
+        gc.enable()
 
 
 @pytest.mark.parametrize("error", ERRORS, ids=repr)
