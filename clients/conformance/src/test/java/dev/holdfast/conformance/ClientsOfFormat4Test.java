@@ -12,4 +12,9 @@ class ClientsOfFormat4Test extends ClientContract {
     Map<String, List<String>> drivers(Path scratch) throws Exception {
         return Released.drivers("eaf571bc", scratch);
     }
+
+    @Override
+    public boolean hasWorkers() {
+        return true;
+    }
 }

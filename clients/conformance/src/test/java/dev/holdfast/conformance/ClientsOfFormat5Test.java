@@ -17,4 +17,9 @@ class ClientsOfFormat5Test extends ClientContract {
     public boolean hasClientsSinceFormat5() {
         return true;
     }
+
+    @Override
+    public boolean hasWorkers() {
+        return true;
+    }
 }

@@ -11,4 +11,9 @@ class ReleasedSidecarTest extends RollbackContract {
     List<String> sidecarOptions(Path scratch) throws Exception {
         return Released.sidecar("822b3278", scratch);
     }
+
+    @Override
+    public boolean hasWorkers() {
+        return true;
+    }
 }

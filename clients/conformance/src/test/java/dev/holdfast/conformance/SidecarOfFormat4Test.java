@@ -11,4 +11,9 @@ class SidecarOfFormat4Test extends RollbackContract {
     List<String> sidecarOptions(Path scratch) throws Exception {
         return Released.sidecar("eaf571bc", scratch);
     }
+
+    @Override
+    public boolean hasWorkers() {
+        return true;
+    }
 }

@@ -11,4 +11,9 @@ class SidecarOfFormat5Test extends RollbackContract {
     List<String> sidecarOptions(Path scratch) throws Exception {
         return Released.sidecar("bfff8980", scratch);
     }
+
+    @Override
+    public boolean hasWorkers() {
+        return true;
+    }
 }
