@@ -10,61 +10,56 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The report that a sidecar writes into its pod condition while it does not hold the lock. It is the last part of a
- * {@link ConditionMessage}. One value of the condition's {@code reason} field can stand for several causes, and those
- * values must stay as released versions know them. So the report may begin with a code, such as {@code unhealthy:},
+ * {@link ConditionMessage}. One value of the condition's {@code reason} field can stand for several causes, and
+ * scripts and operators depend on those values. So the report may begin with a code, such as {@code unhealthy:},
  * that identifies the cause.
  *
  * @param message the human-readable explanation
  */
 public record CandidateReport(Cause cause, String message) {
 
+    private static final String FOLLOWS_POD = "follows pod ";
+
     /** Why a pod does not hold a lock. */
     public enum Cause {
-        CAMPAIGNING(ConditionReasons.CAMPAIGNING, "", ""),
-        SUSPENDED(ConditionReasons.SUSPENDED, "", ""),
-        STARTING(ConditionReasons.NO_QUORUM, "starting", ""),
-        NO_QUORUM(ConditionReasons.NO_QUORUM, "", ""),
-        STOPPING(ConditionReasons.NOT_HELD, "stopping", ""),
-        UNHEALTHY(ConditionReasons.NOT_HELD, "unhealthy", "not healthy"),
+        CAMPAIGNING(ConditionReasons.CAMPAIGNING, ""),
+        SUSPENDED(ConditionReasons.SUSPENDED, ""),
+        STARTING(ConditionReasons.NO_QUORUM, "starting"),
+        NO_QUORUM(ConditionReasons.NO_QUORUM, ""),
+        STOPPING(ConditionReasons.NOT_HELD, "stopping"),
+        UNHEALTHY(ConditionReasons.NOT_HELD, "unhealthy"),
 
         /** The pod must first acquire another of its locks, which comes earlier in alphabetical order. */
-        LACKS_EARLIER_LOCK(ConditionReasons.NOT_HELD, "earlier-lock", "an earlier lock"),
+        LACKS_EARLIER_LOCK(ConditionReasons.NOT_HELD, "earlier-lock"),
 
         /** The application does not poll for shards, polls too rarely, or has resigned. */
-        NOT_ASKING(ConditionReasons.NOT_HELD, "not-polling", "not ask"),
+        NOT_ASKING(ConditionReasons.NOT_HELD, "not-polling"),
 
         /** Another pod still uses a different shard count. */
-        OTHER_SHARD_COUNT(ConditionReasons.NOT_HELD, "other-shard-count", "shards and this pod has");
+        OTHER_SHARD_COUNT(ConditionReasons.NOT_HELD, "other-shard-count");
 
         private static final Pattern CAUSE_CODE_PATTERN = Pattern.compile("(?:^|[,;] )([a-z-]+)(?::|$)");
 
         private final String conditionReason;
         private final String causeCodeInMessage;
-        private final String legacyMessagePhrase;
 
         /**
          * Defines how a cause is written in a pod condition.
          *
          * @param code the machine-readable prefix of the message; empty if the reason alone identifies the cause
-         * @param legacyMessagePhrase the phrase that sidecars up to 0.0.4 write instead of the code. Operators and plugins of
-         *     those versions search for it, so messages must still contain it
          */
-        Cause(String reason, String code, String legacyMessagePhrase) {
+        Cause(String reason, String code) {
             this.conditionReason = reason;
             this.causeCodeInMessage = code;
-            this.legacyMessagePhrase = legacyMessagePhrase;
         }
 
         /** Parses the cause from a condition's reason and report text. See {@link ConditionMessage#cause}. */
         static Optional<Cause> of(@Nullable String reason, String text) {
             Matcher found = CAUSE_CODE_PATTERN.matcher(text);
-            // Look for the cause in the message text first, and only then in the pod condition's reason field. The
-            // oldest sidecars (compatibility format 0) set that field to NotHeld whatever the cause.
-            Optional<Cause> byMessage = found.find()
+            Optional<Cause> byCode = found.find()
                     ? findFirst(cause -> cause.causeCodeInMessage.equals(found.group(1)))
-                    : findFirst(
-                            cause -> !cause.legacyMessagePhrase.isEmpty() && text.contains(cause.legacyMessagePhrase));
-            return byMessage.or(() ->
+                    : Optional.empty();
+            return byCode.or(() ->
                     findFirst(cause -> cause.causeCodeInMessage.isEmpty() && cause.conditionReason.equals(reason)));
         }
 
@@ -86,10 +81,15 @@ public record CandidateReport(Cause cause, String message) {
         return message.startsWith(cause.causeCodeInMessage) ? message : cause.causeCodeInMessage + ": " + message;
     }
 
+    /** Whether this is the report of a standby that names the holder. */
+    boolean followsHolder() {
+        return message.startsWith(FOLLOWS_POD);
+    }
+
     /** Creates the report of a standby that is waiting for the lock, naming the current holder if there is one. */
     public static CandidateReport campaigning(Optional<String> holder) {
         return new CandidateReport(
-                Cause.CAMPAIGNING, holder.map(pod -> "follows pod " + pod).orElse("no pod holds it"));
+                Cause.CAMPAIGNING, holder.map(pod -> FOLLOWS_POD + pod).orElse("no pod holds it"));
     }
 
     /** Creates the report of a pod that has joined a Shards lock, but owns none of its shards. */

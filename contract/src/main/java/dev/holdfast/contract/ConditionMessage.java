@@ -15,13 +15,14 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The structured message of a pod's condition for a lock, such as {@code with holdfast-run, short of CPU, follows pod
- * web-1}. Its parts appear in the order of the record components. The data is not in annotations, because the
- * Kubernetes admission policies of older Holdfast versions reject new annotations. Nor is it in the condition's reason,
- * because released operators recognize a holder only by the reason {@code Held}.
+ * The structured message of a pod's condition for a lock, such as {@code with holdfast-run, short of CPU, format 8, no
+ * pod holds it}. Its parts appear in the order of the record components. The data is not in annotations, because the
+ * admission policy of the last release denies any new annotation. Nor is it in the condition's reason, because
+ * operators recognize a holder only by the reason {@code Held}.
  *
  * @param nextShards the new shard count from {@link LockFile#nextShards} that the sidecar confirms; 0 for none
- * @param report the text of a {@link HoldReport}, a {@link ShardReport} or a {@link CandidateReport}
+ * @param report the text of a {@link HoldReport}, a {@link ShardReport} or a {@link CandidateReport}. It may begin with
+ *     the format number, and with flags that this release does not know
  */
 public record ConditionMessage(int nextShards, Set<Flag> flags, String report) {
 
@@ -31,6 +32,9 @@ public record ConditionMessage(int nextShards, Set<Flag> flags, String report) {
      */
     public static final int LONGEST = 160;
 
+    /** The text that reports {@link PodContract#FORMAT}, for the chart's check before an upgrade. It follows the flags. */
+    private static final String FORMAT_NUMBER = "format " + PodContract.FORMAT + ", ";
+
     private static final Pattern READY_FOR_SHARD_COUNT_PATTERN = Pattern.compile("ready for ([1-9]\\d{0,8}) shards; ");
 
     /**
@@ -38,7 +42,7 @@ public record ConditionMessage(int nextShards, Set<Flag> flags, String report) {
      * declaration order. Add new flags at the end, because a parser stops at the first flag that it does not know.
      */
     public enum Flag {
-        /** The application runs under holdfast-run. Released operators expect this flag at the start of the message. */
+        /** The application runs under holdfast-run. The kubectl plugin expects this flag at the start of the message. */
         SUPERVISED("with holdfast-run, "),
         /** All workers of the pod have exited or stopped polling. */
         WITHOUT_WORKER("without a worker, "),
@@ -72,8 +76,8 @@ public record ConditionMessage(int nextShards, Set<Flag> flags, String report) {
 
         /**
          * Whether this flag may be written into the condition message of a pod that does not hold the lock. Most flags
-         * apply only to a campaigning pod. A starting or stopping sidecar writes no flags, because released operators
-         * recognize those two states by the message's first word.
+         * apply only to a campaigning pod. A starting or stopping sidecar writes no flags, because that state already
+         * explains why it holds nothing.
          *
          * @param cause why the pod does not hold the lock
          */
@@ -92,9 +96,14 @@ public record ConditionMessage(int nextShards, Set<Flag> flags, String report) {
 
     /**
      * Creates the message of a pod that holds a Leader lock. It ends with the fencing token, and operators read only
-     * the first {@link #LONGEST} characters. So optional flags are dropped until the whole message fits.
+     * the first {@link #LONGEST} characters. So the format number, and then optional flags, are dropped until the
+     * whole message fits.
      */
     public static ConditionMessage of(String lock, HoldReport hold, Set<Flag> flags) {
+        ConditionMessage complete = new ConditionMessage(0, flags, FORMAT_NUMBER + hold.message(lock));
+        if (complete.text().length() <= LONGEST) {
+            return complete;
+        }
         ConditionMessage message = new ConditionMessage(0, flags, hold.message(lock));
         for (Flag droppable :
                 List.of(Flag.SHORT_OF_CPU, Flag.FAILING, Flag.ASKING, Flag.NEVER_ASKED, Flag.HAND_OVER_TIMEOUT)) {
@@ -105,12 +114,18 @@ public record ConditionMessage(int nextShards, Set<Flag> flags, String report) {
 
     /** Creates the message of a pod that owns shards. */
     public static ConditionMessage of(String lock, ShardReport shards, Set<Flag> flags) {
-        return new ConditionMessage(0, flags, shards.message(lock));
+        return new ConditionMessage(0, flags, FORMAT_NUMBER + shards.message(lock));
     }
 
-    /** Creates the message of a pod that holds nothing. Flags that do not apply to the cause are omitted. */
+    /**
+     * Creates the message of a pod that holds nothing. Flags that do not apply to the cause are omitted.
+     *
+     * <p>A standby that names the holder omits the format number. The operator of format 7 accepts its message as proof
+     * that the standby reaches the API server only if nothing but known flags precede {@code follows pod <holder>}.
+     */
     public static ConditionMessage of(CandidateReport candidate, Set<Flag> flags) {
-        return new ConditionMessage(0, flags, candidate.conditionMessage())
+        String formatNumber = candidate.followsHolder() ? "" : FORMAT_NUMBER;
+        return new ConditionMessage(0, flags, formatNumber + candidate.conditionMessage())
                 .retainFlags(flag -> flag.isWrittenForNonHolder(candidate.cause()));
     }
 
@@ -134,7 +149,7 @@ public record ConditionMessage(int nextShards, Set<Flag> flags, String report) {
     }
 
     /**
-     * Parses a message from a sidecar of any version. It accepts any text, because users can write to a pod's status
+     * Parses a message. It accepts any text, because users can write to a pod's status
      * too.
      */
     public static ConditionMessage parse(@Nullable String text) {
@@ -173,7 +188,12 @@ public record ConditionMessage(int nextShards, Set<Flag> flags, String report) {
         return Cause.of(reason, report);
     }
 
-    /** Returns why a sidecar without a quorum cannot reach the Redis nodes. Always empty for sidecars up to 0.0.5. */
+    /** Whether this is the message of a standby that names this pod as the holder. */
+    public boolean follows(String holder) {
+        return report.endsWith(CandidateReport.campaigning(Optional.of(holder)).conditionMessage());
+    }
+
+    /** Returns why a sidecar without a quorum cannot reach the Redis nodes, if it reports that. */
     public Optional<ConnectionFailure> connectionFailure() {
         return ConnectionFailure.parseFromMessage(report);
     }

@@ -6,8 +6,7 @@ import java.util.regex.Pattern;
 
 /**
  * The fencing token and slot that a holder's sidecar reports, both in a pod annotation and in its condition's message.
- * The annotation may be missing: the oldest sidecars (compatibility format 0) do not write it, and the Kubernetes
- * admission policy of an older Holdfast version may deny the write.
+ * The operator reads both, because a user or a tool that replaces the pod's annotations may remove or revert this one.
  *
  * @param token the fencing token
  * @param slot the pod's zero-based index among the lock's holders

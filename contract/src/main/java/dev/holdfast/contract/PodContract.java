@@ -9,6 +9,12 @@ import java.util.Optional;
 public final class PodContract {
 
     /**
+     * The number of this release's formats, which each release raises. Every build has the same version, so only this
+     * number tells releases apart. A sidecar reports it in its {@link ConditionMessage}.
+     */
+    public static final int FORMAT = 8;
+
+    /**
      * The pod label that enables sidecar injection with the value {@code true}. With {@code false}, a pod may name
      * locks and still run without a sidecar.
      */

@@ -56,20 +56,9 @@ class CandidateReportTest {
             assertThat(reports)
                     .allSatisfy(report -> assertThat(cause(report.reason(), marks + report.conditionMessage()))
                             .contains(report.cause()))
-                    // Released sidecars write this, and released operators need its words.
-                    .allSatisfy(report ->
-                            assertThat(cause(report.reason(), report.message())).contains(report.cause()))
                     .map(CandidateReport::cause)
                     .contains(Cause.values());
         }
-    }
-
-    @Test
-    void reportsOfFormat0KeepTheirCauses() {
-        assertThat(cause("NotHeld", "starting: no quorum of nodes has answered yet"))
-                .contains(Cause.STARTING);
-        assertThat(cause("NotHeld", "its application is not healthy, so it does not campaign"))
-                .contains(Cause.UNHEALTHY);
     }
 
     @Test
@@ -82,9 +71,10 @@ class CandidateReportTest {
     void anUnknownReportHasNoCause() {
         assertThat(cause(null, null)).isEmpty();
         assertThat(cause("NotHeld", "it rests")).isEmpty();
+        assertThat(cause("NotHeld", "its application is not healthy")).isEmpty();
     }
 
-    /** The plugin's rules are tested with those examples, which have codes, and the texts of released sidecars. */
+    /** The plugin's rules are tested with those examples. */
     @Test
     void eachCauseHasAnExampleForThePluginAndItsPage() throws IOException {
         Pattern condition =

@@ -19,6 +19,7 @@ import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 class ConditionMessageTest {
@@ -31,7 +32,7 @@ class ConditionMessageTest {
 
     private final Random random = new Random(7);
 
-    /** The texts are those of versions 0.0.1 to 0.0.5. */
+    /** The texts are those of the last release. */
     @ParameterizedTest
     @CsvSource(delimiter = '|', textBlock = """
             holds payments with fencing token 1798013608249712                          | 1798013608249712 | 0 |
@@ -62,12 +63,10 @@ class ConditionMessageTest {
             NoQuorum    | ready for 8 shards; starting: no quorum of nodes has answered yet | STARTING | 8 |
             NoQuorum    | short of CPU, no quorum: 1 of 3 nodes, 2 needed               | NO_QUORUM | 0 | SHORT_OF_CPU
             NotHeld     | stopping                                                      | STOPPING | 0 |
-            NotHeld     | hands over: its application is not healthy or does not run    | UNHEALTHY | 0 |
             NotHeld     | short of CPU, unhealthy: hands over: its application is not healthy or does not run | UNHEALTHY | 0 | SHORT_OF_CPU
-            NotHeld     | it does not hold an earlier lock, so it does not campaign; follows pod web-1 | LACKS_EARLIER_LOCK | 0 |
             NotHeld     | earlier-lock: it does not hold an earlier lock, so it does not campaign; no pod holds it | LACKS_EARLIER_LOCK | 0 |
             NotHeld     | not-polling: its application does not ask for shards, or has resigned; it takes part after GET /v1/locks/jobs | NOT_ASKING | 0 |
-            NotHeld     | pod web-1 has 4 shards and this pod has 8, so it takes none until all pods with 4 have ended | OTHER_SHARD_COUNT | 0 |
+            NotHeld     | other-shard-count: pod web-1 has 4 shards and this pod has 8, so it takes none until all pods with 4 have ended | OTHER_SHARD_COUNT | 0 |
             """)
     void releasedMessageWithoutATokenIsRead(
             String reason, String text, @Nullable Cause cause, int nextShards, @Nullable String flags) {
@@ -82,7 +81,7 @@ class ConditionMessageTest {
     }
 
     @Test
-    void holderWritesWhatVersion005Wrote() {
+    void holderAddsTheFormatNumberIfItFitsAfterTheFlags() {
         int shortened = 0;
         for (int i = 0; i < ROUNDS; i++) {
             String lock = name();
@@ -90,32 +89,35 @@ class ConditionMessageTest {
             Set<Flag> flags = anyOf(Flag.SUPERVISED, Flag.WITHOUT_WORKER, Flag.SHORT_OF_CPU);
             String report = "holds " + lock + (hold.slot() == 0 ? "" : " in slot " + hold.slot())
                     + " with fencing token " + hold.token();
-            String released = releasedWorkerFlags(flags) + releasedCpuFlag(flags) + report;
-            if (released.length() > 160) {
-                released = releasedWorkerFlags(flags) + report;
+            String expected = workerFlags(flags) + cpuFlag(flags) + "format 8, " + report;
+            if (expected.length() > 160) {
+                expected = workerFlags(flags) + cpuFlag(flags) + report;
+            }
+            if (expected.length() > 160) {
+                expected = workerFlags(flags) + report;
                 shortened++;
             }
 
-            assertThat(readBack(ConditionMessage.of(lock, hold, flags), released)
+            assertThat(readBack(ConditionMessage.of(lock, hold, flags), expected)
                             .hold())
                     .contains(hold);
-            assertThat(released).hasSizeLessThanOrEqualTo(ConditionMessage.LONGEST);
+            assertThat(expected).hasSizeLessThanOrEqualTo(ConditionMessage.LONGEST);
         }
         assertThat(shortened).isPositive();
     }
 
     @Test
-    void holderOfShardsWritesWhatVersion005Wrote() {
+    void holderOfShardsAddsTheFormatNumberAfterTheFlags() {
         for (int i = 0; i < ROUNDS; i++) {
             String lock = name();
             int next = anyNextShards();
             Set<Flag> flags = anyOf(Flag.SHORT_OF_CPU);
             var shards = new ShardReport(random.nextInt(2, 65), List.of(new OwnedShard(1, 7, Instant.EPOCH)));
-            String released = releasedConfirmation(next) + releasedCpuFlag(flags) + "holds 1 of " + shards.of()
-                    + " shards of " + lock;
+            String expected =
+                    confirmation(next) + cpuFlag(flags) + "format 8, holds 1 of " + shards.of() + " shards of " + lock;
 
             ConditionMessage read =
-                    readBack(ConditionMessage.of(lock, shards, flags).readyFor(next), released);
+                    readBack(ConditionMessage.of(lock, shards, flags).readyFor(next), expected);
 
             assertThat(read.nextShards()).isEqualTo(next);
             assertThat(read.hold()).isEmpty();
@@ -123,7 +125,7 @@ class ConditionMessageTest {
     }
 
     @Test
-    void candidateWritesWhatVersion005Wrote() {
+    void candidateAddsTheFormatNumberUnlessItFollowsAPod() {
         Set<Cause> seen = EnumSet.noneOf(Cause.class);
         for (int i = 0; i < ROUNDS; i++) {
             // Only a lock of mode Shards has a next number, and only a Leader lock has the flags about workers.
@@ -133,12 +135,13 @@ class ConditionMessageTest {
                     : anyOf(Flag.SHORT_OF_CPU);
             CandidateReport report = anyReport();
             String text = report.conditionMessage();
-            String released = releasedConfirmation(next)
-                    + (report.reason().equals("Campaigning") ? releasedWorkerFlags(flags) : "")
-                    + (text.startsWith("starting") || text.startsWith("stopping") ? "" : releasedCpuFlag(flags))
+            String expected = confirmation(next)
+                    + (report.reason().equals("Campaigning") ? workerFlags(flags) : "")
+                    + (text.startsWith("starting") || text.startsWith("stopping") ? "" : cpuFlag(flags))
+                    + (text.startsWith("follows pod ") ? "" : "format 8, ")
                     + text;
 
-            ConditionMessage read = readBack(ConditionMessage.of(report, flags).readyFor(next), released);
+            ConditionMessage read = readBack(ConditionMessage.of(report, flags).readyFor(next), expected);
 
             assertThat(read.cause(report.reason())).contains(report.cause());
             assertThat(read.hold()).isEmpty();
@@ -153,9 +156,8 @@ class ConditionMessageTest {
         assertThat(ConditionMessage.parse(text)).isEqualTo(new ConditionMessage(0, Set.of(), text));
     }
 
-    /** Released readers stop at these flags, and take them for the beginning of the report. */
     @Test
-    void flagsOfThePriorityHideNothingFromReleasedReaders() {
+    void flagsOfThePriorityHideNeitherTokenNorCause() {
         for (int i = 0; i < ROUNDS; i++) {
             Set<Flag> flags = new HashSet<>(anyOf(Flag.SUPERVISED, Flag.SHORT_OF_CPU, Flag.FAILING));
             Flag ofApplication =
@@ -183,29 +185,52 @@ class ConditionMessageTest {
         assertThat(ConditionMessage.parse("short of CPU, with a new flag, unhealthy: it rests")
                         .cause("NotHeld"))
                 .contains(Cause.UNHEALTHY);
+        assertThat(ConditionMessage.parse("asking, with a new flag, format 9, follows pod web-1"))
+                .matches(message -> message.follows("web-1"))
+                .matches(message -> !message.follows("web") && !message.follows("1"));
     }
 
-    /** Checks the text, and that this version finds the same flags in it as the readers of version 0.0.5 do. */
-    private static ConditionMessage readBack(ConditionMessage written, String released) {
-        assertThat(written.text()).isEqualTo(released);
-        ConditionMessage read = ConditionMessage.parse(released);
+    /** The operator of format 7 compares the whole report, to find a standby that reaches the API server. */
+    @Test
+    void standbyWritesNothingBetweenItsFlagsAndTheHolder() {
+        ConditionMessage message =
+                ConditionMessage.of(CandidateReport.campaigning(Optional.of("web-1")), Set.of(Flag.values()));
+
+        assertThat(ConditionMessage.parse(message.text()).report()).isEqualTo("follows pod web-1");
+    }
+
+    @ParameterizedTest
+    @EnumSource
+    void connectionFailureStaysWithinWhatOperatorsRead(ConnectionFailure failure) {
+        String text = ConditionMessage.of(failure.addTo(CandidateReport.noQuorum(4, 9, 5)), Set.of(Flag.values()))
+                .readyFor(64)
+                .text();
+
+        assertThat(text).contains("format 8").hasSizeLessThanOrEqualTo(ConditionMessage.LONGEST);
+        assertThat(ConditionMessage.parse(text).connectionFailure()).contains(failure);
+    }
+
+    /** Checks the text, and that the parser finds the same flags in it as the searches of the kubectl plugin do. */
+    private static ConditionMessage readBack(ConditionMessage written, String expected) {
+        assertThat(written.text()).isEqualTo(expected);
+        ConditionMessage read = ConditionMessage.parse(expected);
         assertThat(read).isEqualTo(written);
-        assertThat(read.has(Flag.SUPERVISED)).isEqualTo(released.startsWith("with holdfast-run, "));
-        assertThat(read.has(Flag.WITHOUT_WORKER)).isEqualTo(released.contains("without a worker, "));
-        assertThat(read.has(Flag.SHORT_OF_CPU)).isEqualTo(released.contains("short of CPU, "));
+        assertThat(read.has(Flag.SUPERVISED)).isEqualTo(expected.startsWith("with holdfast-run, "));
+        assertThat(read.has(Flag.WITHOUT_WORKER)).isEqualTo(expected.contains("without a worker, "));
+        assertThat(read.has(Flag.SHORT_OF_CPU)).isEqualTo(expected.contains("short of CPU, "));
         return read;
     }
 
-    private static String releasedConfirmation(int nextShards) {
+    private static String confirmation(int nextShards) {
         return nextShards == 0 ? "" : "ready for " + nextShards + " shards; ";
     }
 
-    private static String releasedWorkerFlags(Set<Flag> flags) {
+    private static String workerFlags(Set<Flag> flags) {
         return (flags.contains(Flag.SUPERVISED) ? "with holdfast-run, " : "")
                 + (flags.contains(Flag.WITHOUT_WORKER) ? "without a worker, " : "");
     }
 
-    private static String releasedCpuFlag(Set<Flag> flags) {
+    private static String cpuFlag(Set<Flag> flags) {
         return flags.contains(Flag.SHORT_OF_CPU) ? "short of CPU, " : "";
     }
 

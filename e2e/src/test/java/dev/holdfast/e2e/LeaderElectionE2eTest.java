@@ -154,7 +154,7 @@ class LeaderElectionE2eTest {
                 .filteredOn(pod -> "True".equals(Payments.condition(pod, Payments.CONDITION)))
                 .singleElement()
                 .satisfies(pod -> assertThat(Payments.conditionMessage(pod))
-                        .isEqualTo("holds payments with fencing token " + holder.token()));
+                        .isEqualTo("format 8, holds payments with fencing token " + holder.token()));
     }
 
     @Test

@@ -1,6 +1,5 @@
 package dev.holdfast.operator.lock;
 
-import dev.holdfast.contract.CandidateReport;
 import dev.holdfast.contract.ConditionReasons;
 import dev.holdfast.contract.LockFile.IdleUntil;
 import dev.holdfast.crds.DistributedLockSpec;
@@ -135,15 +134,11 @@ record Routing(
             return false;
         }
         if (LockHolders.hasReadinessGate(pods.lockName(), holder)) {
-            String follows =
-                    CandidateReport.campaigning(Optional.of(podName(holder))).conditionMessage();
             // A standby normally proves that it can update its pod by naming this holder in its pod condition. But the
             // condition names only one holder. If the lock has several, any recent transition of the condition, such as
             // at the standby's start or a hand-over, also counts as proof.
             Duration recently = spec.leaseDuration().plus(MAX_UNREADY_TIME_BEFORE_SUSPECTING_NODE.multipliedBy(2));
-            return LockHolders.conditionMessage(pods.lockName(), standby)
-                            .report()
-                            .equals(follows)
+            return LockHolders.conditionMessage(pods.lockName(), standby).follows(podName(holder))
                     || (spec.holders() > 1
                             && LockHolders.lockConditionOf(pods.lockName(), standby)
                                     .map(PodCondition::getLastTransitionTime)

@@ -37,7 +37,7 @@ class LockHistoryTest {
             10   | Campaigning | no pod holds it            |                      | Released   |
             3600 | Campaigning | no pod holds it            |                      | Released   | maxHold was over
             10   | NotHeld     | stopping                   |                      | Released   | its pod or its sidecar ended
-            10   | NotHeld     | application is not healthy |                      | Unhealthy  | its application was not healthy or did not run
+            10   | NotHeld     | unhealthy: its application |                      | Unhealthy  | its application was not healthy or did not run
             10   | NoQuorum    | no quorum: 1 of 3 Redis nodes    |                      | LostQuorum | too few Redis nodes renewed the lock
             10   | NoQuorum    | starting: no quorum        |                      | Vanished   | its sidecar ended without a release
             10   | Superseded  | the sidecar has ended      |                      | Vanished   | it reported no release

@@ -79,14 +79,14 @@ class PodConditionFaultsTest {
         awaitCondition(held(token));
 
         sidecar.annotate("payments", token + " holdfast-suspend");
-        awaitCondition("False/Suspended/the lock is suspended, so it does not campaign");
+        awaitCondition("False/Suspended/format 8, the lock is suspended, so it does not campaign");
 
         sidecar.changeSettings(settings -> settings.put("suspend", false));
         assertThat(awaitHeld()).isGreaterThan(token);
     }
 
     private static String held(long token) {
-        return "True/Held/holds payments with fencing token " + token;
+        return "True/Held/format 8, holds payments with fencing token " + token;
     }
 
     /** The quickest of three times counts, because a busy machine may pause. So one time within the bound is enough. */
@@ -135,7 +135,8 @@ class PodConditionFaultsTest {
             delays.add(elapsed(() -> await().atMost(PATIENCE)
                     .pollInterval(Duration.ofMillis(5))
                     .until(() -> pod.condition("payments").startsWith("False/"))));
-            awaitCondition("False/NoQuorum/no quorum: 1 of 3 Redis nodes vote, 2 needed (connection refused)");
+            awaitCondition(
+                    "False/NoQuorum/format 8, no quorum: 1 of 3 Redis nodes vote, 2 needed (connection refused)");
             cluster.server(0).start();
             cluster.server(1).start();
             long next = awaitHeld();
@@ -151,7 +152,7 @@ class PodConditionFaultsTest {
         awaitCondition(held(awaitHeld()));
         int code = sidecar.terminate();
         assertThat(code).isZero();
-        assertThat(pod.condition("payments")).isEqualTo("False/NotHeld/stopping");
+        assertThat(pod.condition("payments")).isEqualTo("False/NotHeld/format 8, stopping");
     }
 
     @Test

@@ -179,7 +179,7 @@ class WorkingPodTest {
                 + Duration.ofMillis(holder.state().orElseThrow().getLong("validForMs"))
                         .toNanos();
         holder.signal("TERM");
-        awaitCondition("False/NotHeld/stopping");
+        awaitCondition("False/NotHeld/format 8, stopping");
 
         pod.reportCompleted();
 

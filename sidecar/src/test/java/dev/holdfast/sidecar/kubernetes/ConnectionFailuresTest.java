@@ -82,9 +82,9 @@ class ConnectionFailuresTest {
                         new Election(redlock, new Lock("payments", lease, Duration.ZERO, Optional.empty(), 1, true))) {
             election.start();
             Awaitility.await()
-                    .untilAsserted(
-                            () -> assertThat(PodCondition.of(election, Set.of()).message())
-                                    .isEqualTo("no quorum: 0 of 1 Redis nodes vote, 1 needed (" + failure + ")"));
+                    .untilAsserted(() -> assertThat(
+                                    PodCondition.of(election, Set.of()).message())
+                            .isEqualTo("format 8, no quorum: 0 of 1 Redis nodes vote, 1 needed (" + failure + ")"));
         }
     }
 

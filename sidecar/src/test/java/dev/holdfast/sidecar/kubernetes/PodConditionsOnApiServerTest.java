@@ -91,10 +91,10 @@ class PodConditionsOnApiServerTest {
         Pod before = pod.resource().get();
         Instant start = Instant.now().minusSeconds(1);
         conditions.start();
-        awaitCondition("False/Campaigning/no pod holds it");
+        awaitCondition("False/Campaigning/format 8, no pod holds it");
         Instant since = Instant.parse(pod.find("payments").orElseThrow().getLastTransitionTime());
         become(holds(7));
-        awaitCondition("True/Held/holds payments with fencing token 7");
+        awaitCondition("True/Held/format 8, holds payments with fencing token 7");
         assertThat(pod.resource().get().getMetadata().getAnnotations())
                 .containsEntry("fencing-token.holdfast.dev/payments", "7");
         become(FOLLOWS);
@@ -116,12 +116,12 @@ class PodConditionsOnApiServerTest {
     @Test
     void patchIsRepeatedOnANewConnectionIfTheOldOneIsSilent() {
         conditions.start();
-        awaitCondition("False/Campaigning/no pod holds it");
+        awaitCondition("False/Campaigning/format 8, no pod holds it");
 
         line.blackholeOpenConnections();
         become(holds(7));
 
-        awaitCondition("True/Held/holds payments with fencing token 7");
+        awaitCondition("True/Held/format 8, holds payments with fencing token 7");
     }
 
     /** After {@code helm rollback}, the policy of the older version is in force again. */
@@ -131,7 +131,7 @@ class PodConditionsOnApiServerTest {
             awaitPolicy();
             conditions.start();
             become(holds(7));
-            awaitCondition("True/Held/holds payments with fencing token 7");
+            awaitCondition("True/Held/format 8, holds payments with fencing token 7");
             assertThat(pod.resource().get().getMetadata().getAnnotations()).doesNotContainValue("7");
             assertThat(conditions.failedRequestCount()).isZero();
         }
@@ -140,7 +140,7 @@ class PodConditionsOnApiServerTest {
                 .untilAsserted(
                         () -> { // The API server learns of the deletion later.
                             become(holds(++token[0]));
-                            awaitCondition("True/Held/holds payments with fencing token " + token[0]);
+                            awaitCondition("True/Held/format 8, holds payments with fencing token " + token[0]);
                             assertThat(pod.resource().get().getMetadata().getAnnotations())
                                     .containsEntry("fencing-token.holdfast.dev/payments", Long.toString(token[0]));
                         });
@@ -154,13 +154,13 @@ class PodConditionsOnApiServerTest {
             awaitPolicy();
             conditions.start();
             become(holds(7));
-            awaitCondition("True/Held/holds payments with fencing token 7");
+            awaitCondition("True/Held/format 8, holds payments with fencing token 7");
             assertThat(pod.resource().get().getMetadata().getAnnotations())
                     .containsEntry("fencing-token.holdfast.dev/payments", "7");
 
             become(PodCondition.held("payments", shards, Set.of(), 0));
 
-            awaitCondition("True/Held/holds 1 of 4 shards of payments");
+            awaitCondition("True/Held/format 8, holds 1 of 4 shards of payments");
             assertThat(pod.resource().get().getMetadata().getAnnotations().get("shards.holdfast.dev/payments"))
                     .isEqualTo(knowsShards ? shards.annotation() : null);
             assertThat(conditions.failedRequestCount()).isZero();
@@ -179,7 +179,7 @@ class PodConditionsOnApiServerTest {
     @Test
     void onlyTheLatestStateIsSentAfterAnOutage() throws Exception {
         conditions.start();
-        awaitCondition("False/Campaigning/no pod holds it");
+        awaitCondition("False/Campaigning/format 8, no pod holds it");
         try (TestPod.History history = pod.history("payments")) {
             line.stop();
             become(holds(7));
@@ -187,9 +187,9 @@ class PodConditionsOnApiServerTest {
             become(holds(9));
             await().until(() -> conditions.failedRequestCount() > 0);
             line.start();
-            awaitCondition("True/Held/holds payments with fencing token 9");
+            awaitCondition("True/Held/format 8, holds payments with fencing token 9");
             await().until(() -> !history.entries().isEmpty());
-            assertThat(history.entries()).containsOnly("True/Held/holds payments with fencing token 9");
+            assertThat(history.entries()).containsOnly("True/Held/format 8, holds payments with fencing token 9");
         }
     }
 
@@ -252,7 +252,7 @@ class PodConditionsOnApiServerTest {
     void updatesStopAfterThePodWasReplaced() throws Exception {
         pod.writeToken(pod.unboundToken());
         conditions.start();
-        awaitCondition("False/Campaigning/no pod holds it");
+        awaitCondition("False/Campaigning/format 8, no pod holds it");
         pod.replace();
         become(holds(7));
         await().until(() -> conditions.stop().isDone());
@@ -275,7 +275,7 @@ class PodConditionsOnApiServerTest {
         await().until(() -> conditions.failedRequestCount() >= 2);
         List<io.fabric8.kubernetes.api.model.PodCondition> meanwhile = pod.conditions();
         pod.grantPermissions();
-        awaitCondition("False/Campaigning/no pod holds it");
+        awaitCondition("False/Campaigning/format 8, no pod holds it");
         assertThat(meanwhile).extracting(one -> one.getType()).doesNotContain("holdfast.dev/payments");
     }
 
@@ -285,7 +285,7 @@ class PodConditionsOnApiServerTest {
         conditions.start();
         await().until(() -> conditions.failedRequestCount() > 0);
         pod.writeToken(pod.token());
-        awaitCondition("False/Campaigning/no pod holds it");
+        awaitCondition("False/Campaigning/format 8, no pod holds it");
     }
 
     @Test
@@ -296,7 +296,7 @@ class PodConditionsOnApiServerTest {
         await().until(() -> conditions.failedRequestCount() >= 2);
         assertThat(pod.condition("payments")).isEmpty();
         pod.writeAuthority(right);
-        awaitCondition("False/Campaigning/no pod holds it");
+        awaitCondition("False/Campaigning/format 8, no pod holds it");
     }
 
     @Test

@@ -84,7 +84,7 @@ class PodConditionsTest {
                         .put("type", "holdfast.dev/payments")
                         .put("status", "False")
                         .put("reason", "Campaigning")
-                        .put("message", "no pod holds it")
+                        .put("message", "format 8, no pod holds it")
                         .put("lastTransitionTime", "2026-11-23T12:00:00Z"));
     }
 
@@ -142,11 +142,11 @@ class PodConditionsTest {
         var _ = election.handOver(Optional.of(Duration.ofMinutes(1)));
         nodes.advance(Duration.ofSeconds(1));
         conditions.start();
-        assertThat(pod.last().message()).isEqualTo("no pod holds it");
+        assertThat(pod.last().message()).isEqualTo("format 8, no pod holds it");
 
         pod.answer(PATCHED);
         nodes.advance(Duration.ofMinutes(2));
-        assertThat(pod.last().message()).startsWith("asking, holds");
+        assertThat(pod.last().message()).startsWith("asking, format 8, holds");
     }
 
     private static Election electionOn(VirtualNodes nodes) {
@@ -157,11 +157,11 @@ class PodConditionsTest {
     }
 
     @Test
-    void markOfStarvationLeavesEachMessageReadableForReleasedOperators() {
+    void markOfStarvationLeavesEachMessageReadable() {
         Set<Flag> flags = Set.of(Flag.SHORT_OF_CPU);
         String marked =
                 PodCondition.held("payments", new HoldReport(7, 0), flags).message();
-        assertThat(marked).isEqualTo("short of CPU, holds payments with fencing token 7");
+        assertThat(marked).isEqualTo("short of CPU, format 8, holds payments with fencing token 7");
         assertThat(ConditionMessage.parse(marked).hold()).contains(new HoldReport(7, 0));
 
         for (CandidateReport report : List.of(
@@ -656,7 +656,7 @@ class PodConditionsTest {
         }
         assertThat(pod.patches).hasSize(1);
         time.advance(PodConditions.PATCH_DELAY_TO_BATCH_SHARD_CHANGES.minusMillis(64 * 5L));
-        assertThat(pod.last().message()).isEqualTo("holds 64 of 64 shards of payments");
+        assertThat(pod.last().message()).isEqualTo("format 8, holds 64 of 64 shards of payments");
         assertThat(pod.onlyPatch().annotations().getMap()).containsOnlyKeys("shards.holdfast.dev/payments");
         assertThat(pod.onlyPatch().annotations().getString("shards.holdfast.dev/payments"))
                 .startsWith("64 0:100:5 1:101:5 ")
@@ -681,7 +681,7 @@ class PodConditionsTest {
         condition = owns(3);
         start();
         pod.answer(DENIED);
-        assertThat(pod.last().message()).isEqualTo("holds 3 of 64 shards of payments");
+        assertThat(pod.last().message()).isEqualTo("format 8, holds 3 of 64 shards of payments");
         assertThat(pod.onlyPatch().annotations().getMap()).isEmpty();
     }
 
