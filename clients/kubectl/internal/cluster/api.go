@@ -89,38 +89,12 @@ func (a API) SidecarWarnings(pod Pod) ([]PodEvent, error) {
 
 // SetSidecarImage patches the sidecar's image. Except in a dry run, it returns ErrPodChanged if the pod has changed
 // since it was read.
-func (a API) SetSidecarImage(pod Pod, image TargetImage, dryRun bool) error {
+func (a API) SetSidecarImage(pod Pod, image string, dryRun bool) error {
 	var patch []Object
 	if !dryRun {
 		patch = append(patch, Object{"op": "replace", "path": "/metadata/resourceVersion", "value": pod.Metadata.ResourceVersion})
-		patch = append(patch, patchForCannotResumeAnnotation(pod, image)...)
 	}
-	return a.patchPod(pod, jsonPatch, append(patch, imagePatch(pod, image.Name)), dryRun)
-}
-
-// A TargetImage is the image that an upgrade gives to a pod's sidecar.
-type TargetImage struct {
-	Name string
-	// CannotResumeLeases is whether a sidecar of this image cannot take over the leases that the running sidecar saves
-	// for its restart. The running sidecar is then told to hand its locks over to other pods. Otherwise they would have
-	// no holder until the leases expire.
-	CannotResumeLeases bool
-}
-
-// patchForCannotResumeAnnotation returns the JSON patch that sets or removes the annotation
-// holdfast.dev/cannot-resume, which names an image that cannot resume saved leases. An annotation from an earlier
-// upgrade must be removed, because the image tag in it may point to another image by now.
-func patchForCannotResumeAnnotation(pod Pod, image TargetImage) []Object {
-	const annotation = "holdfast.dev/cannot-resume"
-	path := "/metadata/annotations/" + strings.ReplaceAll(annotation, "/", "~1")
-	_, isSet := pod.Metadata.Annotations[annotation]
-	switch {
-	case image.CannotResumeLeases:
-		return []Object{{"op": "add", "path": path, "value": image.Name}}
-	case isSet:
-		return []Object{{"op": "remove", "path": path}}
-	}
-	return nil
+	return a.patchPod(pod, jsonPatch, append(patch, imagePatch(pod, image)), dryRun)
 }
 
 // RestoreSidecarImage rolls the sidecar back to the image that the pod had when it was read, even if the pod has

@@ -14,6 +14,12 @@ import (
 // maxConcurrentPreflightChecks limits the number of concurrent checks, and so the load on the image registry.
 const maxConcurrentPreflightChecks = 10
 
+// exitCodeInvalidConfiguration is the sidecar's exit code if it rejects one of its environment variables.
+const exitCodeInvalidConfiguration = 2
+
+// errConfigurationRejected means that the sidecar of an image check has exited with exitCodeInvalidConfiguration.
+var errConfigurationRejected = errors.New("it rejects the test's configuration")
+
 // An imageCheck tests that a sidecar image starts, by running it in a temporary pod. modelPod is an application pod
 // that runs this image now, or will after the upgrade. The temporary pod copies its settings, and runs on the same
 // Kubernetes node.
@@ -26,13 +32,10 @@ type imageCheck struct {
 //
 //   - The new image is checked once for each combination of Kubernetes node, pull policy and pull secrets. A failed
 //     pull would leave a pod without a sidecar, because the kubelet stops the old sidecar first.
-//   - Each old image is checked to find out whether it can save its leases for the new sidecar.
-//   - Pods that save leases in shared memory get their own checks, because some images can only use a volume.
+//   - Each running image is checked once, because the plan relies on it to have saved its leases. Otherwise a pod with
+//     the start policy WhenHeld would lose its lock in the restart, while its application keeps running.
 func planImageChecks(pods []cluster.Pod, image string) []imageCheck {
-	type pullConfig struct {
-		imageVariant
-		machine, pullPolicy, secrets string
-	}
+	type pullConfig struct{ image, machine, pullPolicy, secrets string }
 	var checks []imageCheck
 	seen := map[pullConfig]bool{}
 	add := func(w pullConfig, c imageCheck) {
@@ -46,10 +49,9 @@ func planImageChecks(pods []cluster.Pod, image string) []imageCheck {
 		if secrets != "" {
 			secrets += pod.Metadata.Namespace
 		}
-		shared := savesLeasesInSharedMemory(pod)
-		add(pullConfig{imageVariant{image, shared}, pod.Spec.NodeName, sidecar.ImagePullPolicy, secrets}, imageCheck{pod, image})
+		add(pullConfig{image, pod.Spec.NodeName, sidecar.ImagePullPolicy, secrets}, imageCheck{pod, image})
 		if canSaveLeases(pod) && pod.SidecarStatus().Started {
-			add(pullConfig{imageVariant: imageVariant{sidecar.Image, shared}}, imageCheck{pod, sidecar.Image})
+			add(pullConfig{image: sidecar.Image}, imageCheck{pod, sidecar.Image})
 		}
 	}
 	return checks
@@ -59,11 +61,10 @@ func planImageChecks(pods []cluster.Pod, image string) []imageCheck {
 // admitted that pod admit this one too. Its sidecar acquires no lock, as in a pod copied by kubectl debug.
 func (c imageCheck) manifest(name string, seconds int) cluster.Object {
 	pod, sidecar := c.modelPod, c.modelPod.Sidecar()
-	env := []cluster.Object{{"name": "HOLDFAST_POD", "value": name}, {"name": "HOLDFAST_INJECT_LABEL", "value": "false"}}
-	// Use HOLDFAST_START=Immediately as a version test. A sidecar that is too old to resume leases from shared memory
-	// rejects this value and exits.
-	if savesLeasesInSharedMemory(pod) {
-		env = append(env, cluster.Object{"name": "HOLDFAST_START", "value": "Immediately"})
+	// Only a sidecar that can save and resume leases starts without HOLDFAST_LOCKS and accepts HOLDFAST_START=Immediately.
+	// Any other exits with exitCodeInvalidConfiguration.
+	env := []cluster.Object{
+		{"name": "HOLDFAST_POD", "value": name}, {"name": "HOLDFAST_INJECT_LABEL", "value": "false"}, {"name": "HOLDFAST_START", "value": "Immediately"},
 	}
 	return cluster.Object{
 		"apiVersion": "v1",
@@ -105,60 +106,55 @@ func (c imageCheck) manifest(name string, seconds int) cluster.Object {
 	}
 }
 
-// interpretImageCheckPod interprets the status of a check's pod. It returns a nil error once the image has proved to
-// start, and reports whether the image can resume leases.
-//
-// The pod's environment variables also test the sidecar's version:
-//   - A sidecar that starts without HOLDFAST_LOCKS is new enough to resume leases from a volume.
-//   - A sidecar that also accepts HOLDFAST_START=Immediately is new enough to resume them from shared memory.
-//   - An older sidecar exits with code 2 and names the rejected variable, which still proves that the image starts.
-func interpretImageCheckPod(pod cluster.Pod) (resumes bool, err error) {
+// interpretImageCheckPod interprets the status of a check's pod. It returns nil once the image has proved to start.
+func interpretImageCheckPod(pod cluster.Pod) error {
 	var status cluster.ContainerStatus
 	for _, each := range pod.Status.ContainerStatuses {
 		if each.Name == "check" {
 			status = each
 		}
 	}
-	ended := status.State.Terminated
-	refuses := func(variable string) bool {
-		return ended != nil && ended.ExitCode == 2 && strings.Contains(ended.Message, variable)
-	}
-	switch {
+	switch ended := status.State.Terminated; {
+	case ended != nil && ended.ExitCode == exitCodeInvalidConfiguration:
+		return permanentError{fmt.Errorf("%w: %v", errConfigurationRejected, status.State)}
 	case status.Started:
-		return true, nil
-	case refuses("HOLDFAST_LOCKS") || refuses("HOLDFAST_START"):
-		return false, nil
+		return nil
 	case pod.Status.Phase == cluster.PodFailed && pod.Status.Message != "":
-		return false, permanentError{errors.New(pod.Status.Message)}
+		return permanentError{errors.New(pod.Status.Message)}
 	case ended != nil || status.State.CannotStart():
-		return false, permanentError{errors.New(status.State.String())}
+		return permanentError{errors.New(status.State.String())}
 	case status.State.Running != nil:
-		return false, errors.New("it runs, but does not answer as a sidecar does")
+		return errors.New("it runs, but does not answer as a sidecar does")
 	}
-	return false, fmt.Errorf("its container is %v", status.State)
+	return fmt.Errorf("its container is %v", status.State)
 }
 
-// checkImages runs the image checks for these pods, and fails unless all pass. It records in the planner which image
-// variants cannot resume leases.
+// checkImages runs the image checks for these pods, and fails unless all pass.
 func (u *upgrader) checkImages(ctx context.Context, pods []cluster.Pod) error {
 	checks := planImageChecks(pods, u.planner.image)
 	u.printLine("", "starting %s to try the image", rules.FormatCount(len(checks), "pod"))
 	return firstError(inParallel(ctx, maxConcurrentPreflightChecks, checks, func(ctx context.Context, c imageCheck) error {
-		resumes, err := u.runImageCheck(ctx, c)
-		if err != nil {
-			return fmt.Errorf("%s does not start in namespace %s on Kubernetes node %s: %w\n"+
-				"Correct the image, its pull secret or what refuses the pod. If you know that the image starts, use --skip-image-check",
-				c.image, c.modelPod.Metadata.Namespace, c.modelPod.Spec.NodeName, err)
+		if err := u.runImageCheck(ctx, c); err != nil {
+			return fmt.Errorf("%s does not start in namespace %s on Kubernetes node %s: %w\n%s",
+				c.image, c.modelPod.Metadata.Namespace, c.modelPod.Spec.NodeName, err, c.adviceAfterFailure(err))
 		}
-		u.mutex.Lock()
-		defer u.mutex.Unlock()
-		tried := imageVariant{c.image, savesLeasesInSharedMemory(c.modelPod)}
-		u.planner.cannotResumeLeases[tried] = u.planner.cannotResumeLeases[tried] || !resumes
 		return nil
 	}))
 }
 
-func (u *upgrader) runImageCheck(ctx context.Context, c imageCheck) (resumes bool, err error) {
+// adviceAfterFailure tells the user what to do about a failed check. It does not offer --skip-image-check for a sidecar
+// that has rejected the configuration, because the pods would then lose their leases.
+func (c imageCheck) adviceAfterFailure(err error) string {
+	switch {
+	case !errors.Is(err, errConfigurationRejected):
+		return "Correct the image, its pull secret or what refuses the pod. If you know that the image starts, use --skip-image-check"
+	case c.image == c.modelPod.Sidecar().Image:
+		return fmt.Sprintf("%v runs this image, which is too old to be replaced in place, because it may not save its leases; %s", c.modelPod, recreateAdvice(c.modelPod))
+	}
+	return "This image is no sidecar, or is too old to resume leases. Use the sidecar of this release or of the previous one"
+}
+
+func (u *upgrader) runImageCheck(ctx context.Context, c imageCheck) error {
 	// Choose the name here, so that the pod can be deleted even if the response to its creation is lost.
 	namespace, name := c.modelPod.Metadata.Namespace, newCheckPodName()
 	defer func() {
@@ -167,7 +163,7 @@ func (u *upgrader) runImageCheck(ctx context.Context, c imageCheck) (resumes boo
 		}
 	}()
 	var pod cluster.Pod
-	err = u.pollUntil(ctx, func() (err error) {
+	err := u.pollUntil(ctx, func() (err error) {
 		pod, err = u.api.CreatePod(namespace, c.manifest(name, int(u.timeout.Seconds())+60), false)
 		// Retry only quota errors, because the quota may have room again when another check has finished.
 		if err != nil && !strings.Contains(err.Error(), "exceeded quota") && !strings.Contains(err.Error(), "resourcequotas") {
@@ -176,18 +172,17 @@ func (u *upgrader) runImageCheck(ctx context.Context, c imageCheck) (resumes boo
 		return err
 	})
 	if err != nil {
-		return false, err
+		return err
 	}
-	err = u.pollUntil(ctx, func() error {
+	return u.pollUntil(ctx, func() error {
 		current, err := u.api.RereadPod(pod)
 		if errors.Is(err, cluster.ErrPodGone) {
 			return permanentError{errors.New("something has deleted the pod that tried the image")}
 		} else if err == nil {
-			resumes, err = interpretImageCheckPod(current)
+			err = interpretImageCheckPod(current)
 		}
 		return err
 	})
-	return resumes, err
 }
 
 func newCheckPodName() string {

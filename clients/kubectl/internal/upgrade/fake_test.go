@@ -18,8 +18,8 @@ import (
 //   - deaf runs, but never passes its startup probe;
 //   - crashing exits at once;
 //   - late-crashing first shows as started, as is possible from Kubernetes 1.35 on, and then exits;
-//   - forgetful resumes no leases;
-//   - volume-only resumes leases from a volume but not from shared memory, like the release 538a5c76.
+//   - forgetful saves and resumes no leases, and does not start without HOLDFAST_LOCKS;
+//   - volume-only saves and resumes leases only in a volume, and rejects HOLDFAST_START=Immediately.
 type fakeCluster struct {
 	mutex sync.Mutex
 	now   time.Time
@@ -30,8 +30,6 @@ type fakeCluster struct {
 	warnings            []cluster.PodEvent
 	// calls records the calls that have changed the cluster.
 	calls []string
-	// cannotResumeLeases names the pods that were patched with TargetImage.CannotResumeLeases.
-	cannotResumeLeases []string
 	// beforeCall runs before each call that changes the cluster, and can fail it by returning an error.
 	beforeCall func(call string) error
 	// patchResponseErr is returned after an image patch has been applied, to simulate a lost response.
@@ -137,7 +135,7 @@ func (f *fakeCluster) SidecarWarnings(cluster.Pod) ([]cluster.PodEvent, error) {
 	return slices.Clone(f.warnings), nil
 }
 
-func (f *fakeCluster) SetSidecarImage(p cluster.Pod, next cluster.TargetImage, dryRun bool) error {
+func (f *fakeCluster) SetSidecarImage(p cluster.Pod, image string, dryRun bool) error {
 	defer f.locked()()
 	if dryRun {
 		return f.beforeCall("try to patch")
@@ -147,13 +145,10 @@ func (f *fakeCluster) SetSidecarImage(p cluster.Pod, next cluster.TargetImage, d
 			return errors.New("the test sees that " + other + " has not recovered yet")
 		}
 	}
-	if err := f.recordCall("patch %s %s", p.Metadata.Name, next.Name); err != nil {
+	if err := f.recordCall("patch %s %s", p.Metadata.Name, image); err != nil {
 		return err
 	}
-	if next.CannotResumeLeases {
-		f.cannotResumeLeases = append(f.cannotResumeLeases, p.Metadata.Name)
-	}
-	f.scheduleRestart(p, next.Name)
+	f.scheduleRestart(p, image)
 	return f.patchResponseErr
 }
 

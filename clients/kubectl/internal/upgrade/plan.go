@@ -65,22 +65,13 @@ type plannedHandOver struct{ lock, successor string }
 type planner struct {
 	image string
 	// injectedImage is the sidecar image that new pods get, or "" if that is unknown.
-	injectedImage string
-	// cannotResumeLeases marks the image variants that are known to be unable to resume saved leases.
-	cannotResumeLeases map[imageVariant]bool
-	kubeletVersions    map[string]string
+	injectedImage   string
+	kubeletVersions map[string]string
 	// cordonedNodes names the cordoned Kubernetes nodes, and outdatedPods the pods that a rollout is replacing. Both
 	// affect the choice of a successor.
 	cordonedNodes, outdatedPods []string
 	keepHolders                 bool
 	acceptedRisks               []risk
-}
-
-// An imageVariant is a sidecar image together with where the pod saves its leases. Some images can resume leases from a
-// volume, but not from shared memory.
-type imageVariant struct {
-	image               string
-	savesInSharedMemory bool
 }
 
 // A plannedPod is a pod with its simulated state after the steps that have been planned so far.
@@ -152,7 +143,7 @@ func (r planner) planStep(m *plannedPod, members []*plannedPod, locks []cluster.
 	switch {
 	case m.hasTargetImage:
 		return step{pod: m.Pod, action: actionAwaitSidecar}
-	case m.SidecarEnv("HOLDFAST_LOCKS") == "":
+	case m.SidecarEnv("HOLDFAST_LOCKS") == "": // Pods of format 0 configure their sidecar in another way.
 		return skipStep(m, "a later sidecar cannot read the configuration of this pod; "+recreateAdvice(m.Pod))
 	case isSidecarFailing(m.Pod) && !m.IsSidecarRunning():
 		return step{pod: m.Pod, action: actionRestartSidecar, notes: []string{"its sidecar does not run now"}}
@@ -204,7 +195,7 @@ func (r planner) planStepForRunningPod(m *plannedPod, members []*plannedPod, loc
 			return skipStep(m, "its lock "+name+" does not exist; apply the lock, or delete the pod")
 		}
 		lock := locks[index]
-		obstacle := r.whyLeaseCannotBeResumed(m.Pod, lock)
+		obstacle := whyLeaseCannotBeResumed(m.Pod, lock)
 		successor := r.successorOf(m, lock, members)
 		switch {
 		case lock.IsMutex():
@@ -243,22 +234,11 @@ func (r planner) planStepForRunningPod(m *plannedPod, members []*plannedPod, loc
 }
 
 // whyLeaseCannotBeResumed says why the pod's new sidecar could not resume a lease of this lock, or returns "" if it
-// could.
-func (r planner) whyLeaseCannotBeResumed(pod cluster.Pod, lock cluster.Lock) string {
-	shared := savesLeasesInSharedMemory(pod)
-	cannotSave, cannotResume := r.cannotResumeLeases[imageVariant{pod.Sidecar().Image, shared}], r.cannotResumeLeases[imageVariant{r.image, shared}]
+// could. It assumes that both images support that, which checkImages verifies.
+func whyLeaseCannotBeResumed(pod cluster.Pod, lock cluster.Lock) string {
 	switch {
 	case !canSaveLeases(pod):
-		// The pod predates the state volume, or was created with the Helm value sidecar.resume: false.
 		return "the pod has nowhere to save leases"
-	case cannotSave && shared:
-		return "its sidecar saves no leases in shared memory"
-	case cannotSave:
-		return "its sidecar saves no leases"
-	case cannotResume && shared:
-		return "the new image resumes no leases from shared memory"
-	case cannotResume:
-		return "the new image resumes no leases"
 	case mayRunInGVisor(pod):
 		return fmt.Sprintf("its RuntimeClass %s may be gVisor, where leases do not resume", *pod.Spec.RuntimeClassName)
 	case lock.LeaseDuration() < minLeaseDurationToSurviveRestart:
@@ -277,18 +257,11 @@ func mayRunInGVisor(pod cluster.Pod) bool {
 	return name != nil && (pod.StartsOnlyWhenHoldingLocks() || strings.Contains(*name, "gvisor") || strings.Contains(*name, "runsc"))
 }
 
-func (r planner) targetImageFor(pod cluster.Pod) cluster.TargetImage {
-	return cluster.TargetImage{Name: r.image, CannotResumeLeases: canSaveLeases(pod) && r.cannotResumeLeases[imageVariant{r.image, savesLeasesInSharedMemory(pod)}]}
-}
-
+// canSaveLeases reports whether the pod's spec gives the sidecar a place for its leases: shared memory, or the volume
+// that pods of format 2 have instead. Pods of formats 0 and 1 have neither, nor do those that were created with the
+// Helm value sidecar.resume: false.
 func canSaveLeases(pod cluster.Pod) bool {
-	return pod.SidecarEnv("HOLDFAST_STATE") != "" || savesLeasesInSharedMemory(pod)
-}
-
-// savesLeasesInSharedMemory reports whether the sidecar saves its leases in shared memory. It does not if the pod also
-// has the state volume, which the sidecar prefers.
-func savesLeasesInSharedMemory(pod cluster.Pod) bool {
-	return pod.SidecarEnv("HOLDFAST_STATE") == "" && pod.SidecarEnv("HOLDFAST_SHARED_MEMORY") != ""
+	return pod.SidecarEnv("HOLDFAST_SHARED_MEMORY") != "" || pod.SidecarEnv("HOLDFAST_STATE") != ""
 }
 
 // successorOf returns the best pod to take a lock over, or nil. A pod with the start policy WhenHeld neither gives nor

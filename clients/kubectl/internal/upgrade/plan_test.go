@@ -95,18 +95,18 @@ func TestPlan(t *testing.T) {
 			},
 			want: []string{"a-1: restart its sidecar; it keeps gate; no Service reaches this holder of gate for some seconds"},
 		},
-		"a released holder hands over to a pod that has the image": {
+		"a holder that saves no leases hands over to a pod that has the image": {
 			pods: pods{newPod("a-1", "plain", withoutStateVolume, holding("plain")), newPod("a-2unselected", "plain"), newPod("a-3", "plain", withoutStateVolume)},
 			want: []string{"a-3: restart its sidecar", "a-1: hand plain over to a-3; restart its sidecar"},
 		},
-		"two released holders of different locks take turns": {
+		"two holders that save no leases take turns": {
 			pods: pods{newPod("a-1", "plain,other", withoutStateVolume, holding("plain")), newPod("a-2", "plain,other", withoutStateVolume, holding("other"))},
 			want: []string{
 				"a-1: hand plain over to a-2; restart its sidecar",
 				"a-2: hand plain over to a-1; hand other over to a-1; restart its sidecar",
 			},
 		},
-		"a released holder without a successor is skipped": {
+		"a holder that saves no leases is skipped without a successor": {
 			rules: planner{acceptedRisks: []risk{riskLostKeys, riskRunsWithoutLock}},
 			pods:  pods{newPod("a-1", "plain", withoutStateVolume, holding("plain"))},
 			want: []string{"SKIP a-1: plain has no holder for some seconds, " + noPlace + " and no pod can take over; " +
@@ -122,17 +122,7 @@ func TestPlan(t *testing.T) {
 			want: []string{"a-1: restart its sidecar; short has no holder for some seconds, " +
 				"because a restart may outlast a lease below 10s and no pod can take over"},
 		},
-		"a rollback to an image that cannot resume hands over": {
-			rules: planner{cannotResumeLeases: map[imageVariant]bool{{image: "v2"}: true}},
-			pods:  pods{newPod("a-1", "plain", holding("plain")), newPod("a-2", "plain", withSidecarImage("v2"))},
-			want:  []string{"a-1: hand plain over to a-2; restart its sidecar"},
-		},
-		"so does the upgrade after it": {
-			rules: planner{cannotResumeLeases: map[imageVariant]bool{{image: "v1"}: true}},
-			pods:  pods{newPod("a-1", "plain", holding("plain")), newPod("a-2", "plain", withSidecarImage("v2"))},
-			want:  []string{"a-1: hand plain over to a-2; restart its sidecar"},
-		},
-		"only a released pod loses its keys": {
+		"only a pod that saves no leases loses its keys": {
 			rules: planner{acceptedRisks: []risk{riskNoHolder, riskRunsWithoutLock}},
 			pods:  pods{newPod("a-1", "keys", withoutStateVolume), newPod("a-2", "keys")},
 			want: []string{
@@ -144,7 +134,7 @@ func TestPlan(t *testing.T) {
 			pods: pods{newPod("a-1", "service", withStartWhenHeld, holding("service")), newPod("b-1", "service", withSidecarImage("v2"))},
 			want: []string{"a-1: restart its sidecar; it keeps service; no Service reaches this holder of service for some seconds"},
 		},
-		"a released one is skipped": {
+		"one that saves no leases is skipped": {
 			rules: planner{acceptedRisks: []risk{riskNoHolder, riskLostKeys}},
 			pods:  pods{newPod("a-1", "plain", withoutStateVolume, withStartWhenHeld, ownedByJob, holding("plain")), newPod("b-1", "plain", withSidecarImage("v2"))},
 			want:  []string{"SKIP a-1: its application runs on without plain, " + noPlace + "; let its Job end, or use --accept unguarded"},

@@ -23,7 +23,7 @@ func (l lostLockError) Error() string {
 // because they could leave the pod without a working sidecar.
 func (u *upgrader) restartSidecar(s step) error {
 	checkImageEvents := u.newCheckForImageWarningEvents(s.pod)
-	if err := u.api.SetSidecarImage(s.pod, u.planner.targetImageFor(s.pod), false); errors.Is(err, cluster.ErrPodChanged) || errors.Is(err, cluster.ErrPodGone) {
+	if err := u.api.SetSidecarImage(s.pod, u.planner.image, false); errors.Is(err, cluster.ErrPodChanged) || errors.Is(err, cluster.ErrPodGone) {
 		return err
 	} else if err != nil {
 		// The patch may have been applied even though its response was lost.

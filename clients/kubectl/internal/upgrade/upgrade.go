@@ -25,7 +25,7 @@ type clusterAPI interface {
 	OutdatedPods(pods []cluster.Pod) []string
 	RereadPod(pod cluster.Pod) (cluster.Pod, error)
 	SidecarWarnings(pod cluster.Pod) ([]cluster.PodEvent, error)
-	SetSidecarImage(pod cluster.Pod, image cluster.TargetImage, dryRun bool) error
+	SetSidecarImage(pod cluster.Pod, image string, dryRun bool) error
 	RestoreSidecarImage(pod cluster.Pod) error
 	RequestHandOver(holder cluster.Pod, lock, successor string) error
 	RemoveHandOverRequest(pod cluster.Pod, lock string) error
@@ -50,7 +50,7 @@ type upgrader struct {
 }
 
 func newUpgrader(o options, api clusterAPI, clock survey.Clock, out io.Writer) *upgrader {
-	r := planner{image: o.image, cannotResumeLeases: map[imageVariant]bool{}, keepHolders: o.keepHolders, acceptedRisks: o.acceptedRisks}
+	r := planner{image: o.image, keepHolders: o.keepHolders, acceptedRisks: o.acceptedRisks}
 	return &upgrader{options: o, api: api, clock: clock, planner: r, out: out}
 }
 
@@ -160,7 +160,7 @@ func (u *upgrader) readSelectedGroups() (all [][]cluster.Pod, isSelected func(cl
 
 // dryRunPatch verifies that the API server would accept the image patch, so that no lock is handed over in vain.
 func (u *upgrader) dryRunPatch(_ context.Context, pod cluster.Pod) error {
-	if err := u.api.SetSidecarImage(pod, u.planner.targetImageFor(pod), true); err != nil && !errors.Is(err, cluster.ErrPodGone) {
+	if err := u.api.SetSidecarImage(pod, u.planner.image, true); err != nil && !errors.Is(err, cluster.ErrPodGone) {
 		return fmt.Errorf("%v cannot be patched: %w\nYou need the right to patch pods, and the cluster's policies must allow the image", pod, err)
 	}
 	return nil
@@ -179,7 +179,7 @@ func (u *upgrader) printPlans(plans [][]step) {
 	}
 	if len(plans) > 0 {
 		fmt.Fprint(u.out, "\nA pod is not Ready for some seconds while its sidecar restarts.\n",
-			"This dry run has started no image, and assumes that all images resume leases.\n")
+			"This dry run has not tested whether the images start.\n")
 	}
 }
 

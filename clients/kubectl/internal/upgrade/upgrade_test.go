@@ -79,15 +79,6 @@ func TestFollowerBehindAGateNeedNotBecomeReady(t *testing.T) {
 	assertLines(t, f.calls, "patch a-2 v2", "hand gate from a-1 to a-2", "remove the request", "patch a-1 v2")
 }
 
-func TestImageThatCannotResumeIsRecognized(t *testing.T) {
-	f := holderAndFollower()
-	f.mustUpgrade(t, options{image: "forgetful"})
-	f.mustUpgrade(t, options{})
-	assertLines(t, f.calls,
-		"patch a-2 forgetful", "hand plain from a-1 to a-2", "remove the request", "patch a-1 forgetful",
-		"patch a-1 v2", "hand plain from a-2 to a-1", "remove the request", "patch a-2 v2")
-}
-
 func TestHandOverThatDoesNotHappenLeavesTheHolderAlone(t *testing.T) {
 	f := holderAndFollower(withoutStateVolume)
 	f.interceptOnce("hand", func() error { clear(f.pendingKubeletSteps); return nil })
