@@ -62,7 +62,7 @@ func redisNodeScenario(reason string) troubleScenario {
 func eventScenario(needsPerson bool, name, uid string) troubleScenario {
 	return troubleScenario{needsPerson, func(t *testing.T, reason string) string {
 		about := object{"namespace": "shop", "name": "pay", "uid": uid}
-		newMock(t, name).on("list events*", listOf(object{"involvedObject": about, "reason": reason, "message": "pay-a " + operatorMessage}))
+		newMock(t, name).on("list events*", listOf(object{"involvedObject": about, "related": object{"name": "pay-a"}, "reason": reason, "message": operatorMessage}))
 		return operatorMessage
 	}}
 }

@@ -11,7 +11,8 @@ func withImage[T any](pods T, image string) T {
 }
 
 func operatorDeploymentList(ready int) object {
-	spec := json.RawMessage(`{"replicas":2,"template":{"spec":{"containers":[{"env":[{"name":"HOLDFAST_SIDECAR_IMAGE","value":"v2"}]}]}}}`)
+	spec := json.RawMessage(`{"replicas":2,"template":{"spec":{"containers":[{"env":[{"name":"HOLDFAST_SIDECAR_IMAGE","value":"v2"},
+		{"name":"HOLDFAST_CLUSTER_NODE_SET","value":"{}"}]}]}}}`)
 	return listOf(object{"metadata": object{"namespace": "holdfast-system"}, "spec": spec, "status": object{"readyReplicas": ready}})
 }
 
@@ -54,9 +55,8 @@ func TestCheckIgnoresTheLeaseOfAnEarlierInstallation(t *testing.T) {
 func TestCheckCallsNothingFineThatItCouldNotRead(t *testing.T) {
 	lock, _ := loadExample(t, "no pods")
 	f := newMock(t, "no pods").on("*", forbidden).on("list distributedlocks*", listOf(lock))
-	f.expectContains("status", 0, "no fault is visible", "??  pay ", "??  unknown  CRDs, operator, webhook, nodes, workloads, pods; see")
+	f.expectContains("status", 0, "no fault is visible", "??  pay ", "??  unknown  operator, webhook, nodes, workloads, pods; see")
 	f.expectExactOutput("check", 0, `
-??  CRDs       you may not read their schema
 ??  operator   you may not read its Deployment
 ??  operator   you may not read its Lease
 ??  webhook    you may not read its configuration
@@ -77,7 +77,6 @@ func TestCheckSaysWhatToDo(t *testing.T) {
 	pods = append(pods, withImage(withJSONReplacements(sick[0], "pay-a", "pay-c"), "v1"), withImage(withJSONReplacements(sick[0], "pay-a", "mail", `locks":"pay`, `locks":"gone`), "v2"))
 	f := newMock(t, "the health check fails").on("list pods*", listOf(pods...))
 	f.on("list leases*", operatorLeaseList("11:50:00")).on("list deployments*", operatorDeploymentList(1)).on("list mutating*", webhookList("")).
-		on("get schema", object{}).
 		on("list redisnodesets*", nodeSetList(
 			object{"type": "AllNodesVoting", "status": "False", "message": "2 of 3 Redis nodes vote"},
 			object{"type": "NodesSpread", "status": "False", "reason": "MajorityOnOneMachine", "message": "node1 runs 2 nodes"},
@@ -100,12 +99,11 @@ func TestCheckSaysWhatToDo(t *testing.T) {
                 kubectl -n shop logs pay-c
 !!  pods      mail: it names the lock gone, which does not exist
                 Apply the lock, or correct the annotation holdfast.dev/locks
---  CRDs      they are older than this plugin, so locks cannot pause and keep no history
-                See docs/upgrade.md
 --  nodes     holdfast-system/cluster: replacing a node
                 kubectl -n holdfast-system describe rns cluster
 --  sidecars  1 of 2 have another image than v2: pay-c
                 kubectl holdfast upgrade --dry-run -n shop
+ok  CRDs      the cluster knows DistributedLocks and RedisNodeSets
 ok  kubelets  none has a version with a known fault
 
 error: 9 faults; the lines with !! say what to do

@@ -91,7 +91,6 @@ func (l gitLock) expectSuspend(want string) {
 	l.expect(l.t, "kubectl -n git get dlock "+l.name+" -o jsonpath='<{.spec.suspend}>'", 0, "<"+want+">")
 }
 
-// worksWithLocksFromGit needs the plugin "released" that compareWithReleases has built.
 func (s *realAPIServer) worksWithLocksFromGit(t *testing.T) {
 	const pause, resume = "kubectl-holdfast pause", "kubectl-holdfast resume"
 	s.create(t, "/api/v1/namespaces", object{"metadata": object{"name": "git"}})
@@ -127,23 +126,19 @@ func (s *realAPIServer) worksWithLocksFromGit(t *testing.T) {
 			lock.expectSuspend("")
 		})
 	}
-	t.Run("beside a released plugin", func(t *testing.T) {
-		lock := s.newGitLock(t, "Flux", "released")
+	t.Run("pause protects a pause by kubectl patch from Flux", func(t *testing.T) {
+		lock := s.newGitLock(t, "Flux", "patched")
+		patch := "kubectl -n git patch dlock " + lock.name + ` --type=merge -p '{"spec":{"suspend":true}}'`
 		lock.apply("")
-		lock.pauseOrResume("released pause")
+		s.expect(t, patch, 0)
 		lock.reconcile("")
 		lock.expectSuspend("") // This shows that reconcile imitates Flux.
 
-		for _, resume := range []string{resume, "released resume"} {
-			lock.pauseOrResume("released pause")
-			lock.pauseOrResumeWithoutWarning(pause)
-			lock.reconcile("")
-			lock.expectSuspend("true")
-			lock.pauseOrResumeWithoutWarning(resume)
-			lock.expectSuspend("")
-		}
-		lock.pauseOrResume(pause)
-		lock.pauseOrResume("released resume")
+		s.expect(t, patch, 0)
+		lock.pauseOrResumeWithoutWarning(pause)
+		lock.reconcile("")
+		lock.expectSuspend("true")
+		lock.pauseOrResumeWithoutWarning(resume)
 		lock.expectSuspend("")
 	})
 }

@@ -2,6 +2,9 @@ package main
 
 import (
 	"fmt"
+	"regexp"
+	"slices"
+	"strings"
 	"testing"
 )
 
@@ -149,7 +152,7 @@ error: this cluster has no DistributedLocks; choose another with --context, or i
 }
 
 func TestHistory(t *testing.T) {
-	f := newMock(t, "the history wins over Events")
+	f := newMock(t, "five terms with their gaps")
 	f.expectExactOutput("history pay", 0, `
 pay: 5 of 5 turns
 
@@ -167,21 +170,37 @@ error: pay has mode Mutex, and nothing records who held its keys; for the presen
 
 	lock, _ := loadExample(t, healthyExample)
 	lock["status"].(object)["transitions"] = 7
-	event := object{"involvedObject": lock["metadata"], "reason": "Acquired", "message": "pay-z holds with fencing token 5", "lastTimestamp": "2027-01-01T11:30:00Z"}
-	f = newMock(t, healthyExample).on("list distributedlocks*", listOf(lock)).on("list events*", listOf(event))
-	f.expectExactOutput("history pay", 0, `
-pay: 2 of 7 turns
+	newMock(t, healthyExample).on("list distributedlocks*", listOf(lock)).expectExactOutput("history pay", 0, `
+pay: 1 of 7 turns
 
   FROM (UTC)       HOLDER  HELD IT    NOBODY BEFORE  TOKEN             ENDED
   Jan  1 11:50:00  pay-a   until now  ?              1798800000000001
-  Jan  1 11:30:00  pay-z   20 min     ?              5
+`)
+}
 
-The lock's status has no history, so this comes from Events. They usually last an hour, and have no reasons.
-`)
-	assertRun(t, "history pay -o json", 0, `"fromEvents": true`)
-	f.on("list events*", forbidden).expectExactOutput("history pay", 1, `
-error: the lock's status has no history, and you may not list Events; ask for the role view
-`)
+func TestWhySelectsOnlyObjectsOfTheGivenType(t *testing.T) {
+	_, pods := loadExample(t, healthyExample)
+	owners := map[any][2]string{"pay-a": {"ReplicaSet", "pay-5d8f"}, "pay-b": {"StatefulSet", "pay"}, "pay-c": {"Job", "pay-2901"}}
+	for _, pod := range pods {
+		metadata := pod["metadata"].(object)
+		owner := owners[metadata["name"]]
+		metadata["ownerReferences"] = []object{{"kind": owner[0], "name": owner[1], "controller": true}}
+		metadata["labels"].(object)["pod-template-hash"] = "5d8f"
+	}
+	f := newMock(t, healthyExample).on("list pods*", listOf(pods...))
+	for name, want := range map[string]string{
+		"deploy/pay": "pay-a", "rs/pay-5d8f": "pay-a", "sts/pay": "pay-b", "cronjob/pay": "pay-c", "job/pay-2901": "pay-c", "pod/pay-b": "pay-b",
+		"dlock/pay": "pay-a pay-b pay-c", "pay": "pay-a pay-b", "pay-5d8f": "pay-a",
+	} {
+		code, out := runPlugin(t.Context(), "why", name)
+		got := regexp.MustCompile(`(?m)^pay-.$`).FindAllString(out, -1)
+		if slices.Sort(got); code != 0 || strings.Join(got, " ") != want {
+			t.Errorf("why %s gives %d and:\n%s\nwant %s", name, code, out, want)
+		}
+	}
+	for name, kind := range map[string]string{"ds/pay": "DaemonSet", "job/pay": "Job", "pod/pay": "Pod", "deploy/pay-a": "Deployment"} {
+		f.expectContains("why "+name, 1, "there is no pod of", " is no "+kind+", so leave out the type")
+	}
 }
 
 func TestWhy(t *testing.T) {

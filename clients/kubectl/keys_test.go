@@ -26,10 +26,10 @@ pay: 2 keys held; 2 of 2 pods answered
 		on("forward pay-c", badRequest("error dialing backend")).
 		on("forward pay-d", fakeSidecar(t, uri, 302, "")).
 		on("forward pay-e", fakeSidecar(t, uri, 405, "")).expectExactOutput("keys pay", 1, `
-!! pay-b: its sidecar is too old to list keys; use kubectl holdfast key shop/pay KEY, or upgrade it
+!! pay-b: status 404
 !! pay-c: unable to upgrade connection: error dialing backend
 !! pay-d: status 302
-!! pay-e: its sidecar is too old to list keys; use kubectl holdfast key shop/pay KEY, or upgrade it
+!! pay-e: status 405
 
 pay: 1 key held; 1 of 5 pods answered
 
@@ -60,7 +60,7 @@ func TestKeyAsksTheNextPodIfOneFails(t *testing.T) {
 	f.on("forward pay-b", fakeSidecar(t, uri, 200, held)).expectExactOutput("key pay -- -a/b?", 0, `
 -a/b?: pay-a holds it, for 3 min, with token 17
 `)
-	f.expectContains("key dlock pay -- -a/b? -o yaml", 0, "fencingToken: 17")
+	f.expectContains("key dlock pay -o yaml -- -a/b?", 0, "fencingToken: 17")
 	f.on("forward pay-b", fakeSidecar(t, uri, 200, `{"slots":[`+held+`,{"holder":null},{"keptForMs":60000}]}`)).expectExactOutput("key pay -- -a/b?", 0, `
 -a/b?, slot 0: pay-a holds it, for 3 min, with token 17
 -a/b?, slot 1: nobody holds it

@@ -69,7 +69,7 @@ func run(ctx context.Context, clock survey.Clock, arguments []string, out, errOu
 			Run:   func(command *cobra.Command, _ []string) { command.Println("kubectl-holdfast", version) },
 		})
 	cli.ConfigureHelp(root)
-	root.SetArgs(cli.NormalizeArgs(root, arguments))
+	root.SetArgs(arguments)
 	err := root.ExecuteContext(ctx)
 	if err == nil {
 		return 0

@@ -38,7 +38,9 @@ func TestHelpAndMistakesNeedNoCluster(t *testing.T) {
 		"upgrade --timeout 0s":           "longer than 0s",
 		"upgrade --accept gap,all":       "write gap, keys or unguarded",
 		"upgrade --dry-run=perhaps":      "dry-run",
-		"pause -l=":                      "a name is missing",
+		"status --n shop":                "unknown flag: --n; see kubectl holdfast status --help",
+		"key pay -- -a -n shop":          `"-n" is one word too many`,
+		"pause --selector=":              "a name is missing",
 		"pause pay -l a=b":               "either names or -l",
 		"status -l a=(":                  "unable to parse",
 	} {
@@ -54,11 +56,11 @@ func TestOptionsHaveManySpellingsAndAnyPlace(t *testing.T) {
 	lock, _ := loadExample(t, healthyExample)
 	newMock(t, healthyExample).on("list distributedlocks*", forbidden).on("list distributedlocks bank/", listOf(lock))
 	for seed := range uint64(200) {
-		random, words := rand.New(rand.NewPCG(seed, 0)), []string{"history", []string{"pay", "-- pay"}[seed%2]}
+		random, words := rand.New(rand.NewPCG(seed, 0)), []string{"history", "pay"}
 		for _, spellings := range [][]string{
-			{"-n bank", "-nbank", "-n=bank", "--n bank", "-namespace bank", "--namespace=bank"},
-			{"-o name", "-oname", "--o=name", "-output name"},
-			{"--token -nabc", "-token=--", "-A=false", "-insecure-skip-tls-verify", "-v=0"},
+			{"-n bank", "-nbank", "-n=bank", "--namespace bank", "--namespace=bank"},
+			{"-o name", "-oname", "--output=name", "--output name"},
+			{"--token -nabc", "--token=--", "-A=false", "--insecure-skip-tls-verify", "-v=0"},
 		} {
 			words = slices.Insert(words, random.IntN(len(words)+1), spellings[random.IntN(len(spellings))])
 		}

@@ -69,9 +69,8 @@ contexts: [{name: here, context: {cluster: here, namespace: shop}}, {name: "it's
 clusters: [{name: here, cluster: {server: "`+server.URL+`"}}]`))
 	lock, pods := loadExample(t, name)
 	_, sound := loadExample(t, healthyExample)
-	schema := json.RawMessage(`{"components":{"schemas":{"dev.holdfast.v1alpha1.DistributedLock":{"properties":{"spec":{"properties":{"suspend":{}}}}}}}}`)
 	return f.on("*", forbidden).on("list distributedlocks*", listOf(lock)).on(rereadLock, lock).on("list pods*", listOf(pods...)).
-		on("list events*", listOf()).on("list leases*", operatorLeaseList("11:59:59")).on("get schema", schema).on("create*dry-run", sound[0]).
+		on("list events*", listOf()).on("list leases*", operatorLeaseList("11:59:59")).on("create*dry-run", sound[0]).
 		on("list deployments*", operatorDeploymentList(2)).on("list mutating*", webhookList("abc")).on("list redisnodesets*", nodeSetList()).
 		on("list nodes /", nodeListWithKubelet("v1.34.3"))
 }
@@ -93,7 +92,7 @@ func describeRequest(request *http.Request) string {
 	body, _ := io.ReadAll(request.Body)
 	switch {
 	case parts == nil:
-		return "get schema"
+		return request.URL.Path
 	case strings.HasPrefix(parts[4], "/proxy"):
 		return "proxy " + parts[3]
 	case parts[4] != "":

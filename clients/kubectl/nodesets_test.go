@@ -5,25 +5,13 @@ import (
 	"testing"
 )
 
-func TestAnEventAboutRefusedValuesCountsOnlyWithAnOperatorThatHasNoCondition(t *testing.T) {
-	const current, released = "tls never changes", "tls never changes; the old configuration stays"
-	applied := condition("Configured", "True", "Applied")
-	for _, each := range []struct {
-		name, message string
-		set           object
-		isShown       bool
-	}{
-		{"the value is reverted", current, nodeSetList(applied), false},
-		{"the release is rolled back to 0.0.7", current, nodeSetList(), false},
-		{"0.0.7 is upgraded with corrected values", released, nodeSetList(applied), false},
-		{"0.0.7 runs", released, nodeSetList(), true},
-	} {
-		event := object{"involvedObject": object{"name": "cluster"}, "reason": "ConfigurationRefused", "message": each.message}
-		newMock(t, healthyExample).on("list redisnodesets*", each.set).on("list events*", listOf(event))
+func TestAnEventAboutRefusedValuesDoesNotCountAfterTheyAreCorrected(t *testing.T) {
+	const message = "tls never changes"
+	event := object{"involvedObject": object{"name": "cluster"}, "reason": "ConfigurationRefused", "message": message}
+	newMock(t, healthyExample).on("list redisnodesets*", nodeSetList(condition("Configured", "True", "Applied"))).on("list events*", listOf(event))
 
-		if code, out := runPlugin(t.Context(), "check"); code != 0 || strings.Contains(out, current) != each.isShown {
-			t.Errorf("%s: check gives %d:\n%s", each.name, code, out)
-		}
+	if code, out := runPlugin(t.Context(), "check"); code != 0 || strings.Contains(out, message) {
+		t.Errorf("check gives %d:\n%s", code, out)
 	}
 }
 

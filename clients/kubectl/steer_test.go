@@ -116,7 +116,7 @@ pay is not paused.
 }
 
 const (
-	paused     = "paused, with a new and an old sidecar"
+	paused     = "paused, and one sidecar does not know it yet"
 	rereadLock = "get distributedlocks shop/pay"
 	setSuspend = `patch distributedlocks shop/pay {"spec":{"suspend":true}}`
 	unsuspend  = `patch distributedlocks shop/pay {"spec":{"suspend":null}}`
@@ -154,17 +154,17 @@ Run the command again to wait longer. To withdraw the request, run kubectl holdf
 `)
 }
 
-func TestPauseWithAnOlderInstallation(t *testing.T) {
-	newMock(t, healthyExample).on("patch*", observedLock(t, healthyExample)).expectExactOutput("pause pay", 1, `
-error: pay is NOT paused: the cluster's definition of locks has no spec.suspend; upgrade Holdfast with its CRDs
-`)
-	ignored := observedLock(t, "an older operator ignores suspend")
-	f := newMock(t, healthyExample).on("patch*", ignored).on(rereadLock, ignored)
-	f.expectExactOutput("pause pay", 1, `
+func TestPauseFailsUnlessTheOperatorConfirmsIt(t *testing.T) {
+	newMock(t, healthyExample).on("patch*", observedLock(t, healthyExample)).expectContains("pause pay", 1, "error: pay is NOT paused")
+
+	unconfirmed := observedLock(t, "the operator has not confirmed a pause")
+	f := newMock(t, healthyExample).on("patch*", unconfirmed).on(rereadLock, unconfirmed)
+	f.expectExactOutput("pause pay --timeout 10s", 1, `
 Waiting for pay-a to release pay.
-error: pay is NOT paused: the operator is too old to pause a lock; upgrade Holdfast
+error: pay is NOT paused: after 10s: it is still held by pay-a; the operator has not seen the request; see kubectl holdfast check -n shop
+Run the command again to wait longer. To withdraw the request, run kubectl holdfast resume shop/pay
 `)
-	f.expectCalls("patch", setSuspend, unsuspend)
+	f.expectCalls("patch", setSuspend)
 }
 
 func TestResume(t *testing.T) {

@@ -93,12 +93,6 @@ func (a API) Webhooks() ([]WebhookConfiguration, error) {
 	return list[WebhookConfiguration](a, "apis/admissionregistration.k8s.io/v1", clusterWideScope, "mutatingwebhookconfigurations", listOptions{labels: helmChartLabelSelector})
 }
 
-// EventsOf lists the Events of a lock.
-func (a API) EventsOf(lock Lock) ([]ObjectEvent, error) {
-	selector := "involvedObject.kind=DistributedLock,involvedObject.name=" + lock.Metadata.Name
-	return list[ObjectEvent](a, coreAPIPath, Scope{Namespace: lock.Metadata.Namespace}, "events", listOptions{fields: selector})
-}
-
 // WarningEvents lists the Events of type Warning about all objects except pods.
 func (a API) WarningEvents(scope Scope) ([]ObjectEvent, error) {
 	return list[ObjectEvent](a, coreAPIPath, scope, "events", listOptions{fields: "type=Warning,involvedObject.kind!=Pod"})
@@ -129,8 +123,7 @@ func (a API) RereadLock(lock Lock) (Lock, error) {
 	return doRequest[Lock](a, a.newObjectRequest(http.MethodGet, holdfastAPIPath, lockResource, lock.Metadata))
 }
 
-// SetSuspend sets or removes spec.suspend, and returns the lock as the API server has stored it. An older CRD silently
-// prunes the field.
+// SetSuspend sets or removes spec.suspend, and returns the lock as the API server has stored it.
 func (a API) SetSuspend(lock Lock, suspend bool) (Lock, error) {
 	spec := Object{"suspend": nil}
 	if suspend && lock.fluxWouldEndPause() {
@@ -156,16 +149,4 @@ func (a API) RequestHandOverToCluster(lock Lock, request string) error {
 func (a API) patchLock(lock Lock, patch Object) (Lock, error) {
 	request := a.newObjectRequest(http.MethodPatch, holdfastAPIPath, lockResource, lock.Metadata).Param("fieldManager", lock.patchFieldManager())
 	return mutate[Lock](a, request, mergePatch, patch, false)
-}
-
-// CRDSupportsSuspend reports whether the DistributedLock CRD has spec.suspend. It reads the OpenAPI schema, which needs
-// no special permission.
-func (a API) CRDSupportsSuspend() (bool, error) {
-	type schema struct{ Properties map[string]schema }
-	type document struct {
-		Components struct{ Schemas map[string]schema }
-	}
-	found, err := doRequest[document](a, a.client.Get().AbsPath("openapi/v3", holdfastAPIPath))
-	_, knows := found.Components.Schemas["dev.holdfast.v1alpha1."+LockKind].Properties["spec"].Properties["suspend"]
-	return knows, err
 }

@@ -90,8 +90,8 @@ func (l Lock) Condition(conditionType string) Condition {
 	return findCondition(l.Status.Conditions, conditionType)
 }
 
-// Holders returns the current terms in all clusters, ordered by slot. It falls back on status.holder, because the
-// oldest operator writes only that field.
+// Holders returns the current terms in all clusters, ordered by slot. It falls back on status.holder, because a
+// status of format 0 has only that field.
 func (l Lock) Holders() []Term {
 	if term, isRemote := l.RemoteHolder(); isRemote {
 		return []Term{term}
@@ -126,13 +126,13 @@ var holderFaultReasons = []Reason{HolderNotRunning, HolderWithoutWorker, HolderN
 // RedisContradictsSidecarReport reports whether the operator has found that the lock's state in Redis contradicts what
 // this pod's sidecar last reported.
 func (l Lock) RedisContradictsSidecarReport(pod string) bool {
-	return l.Condition("Degraded").Reason == PodNotReporting && slices.Contains(l.degradedPods(), pod)
+	return l.Condition("Degraded").Reason == PodNotReporting && slices.Contains(l.Status.DegradedPods, pod)
 }
 
 // DegradedMessageForHolder returns what the Degraded condition says is wrong with this holder, or "".
 func (l Lock) DegradedMessageForHolder(pod string) string {
 	degraded := l.Condition("Degraded")
-	if !slices.Contains(holderFaultReasons, degraded.Reason) || !slices.Contains(l.degradedPods(), pod) {
+	if !slices.Contains(holderFaultReasons, degraded.Reason) || !slices.Contains(l.Status.DegradedPods, pod) {
 		return ""
 	}
 	// Drop the start of the message, because the caller's sentence already says that the pod holds the lock.
@@ -141,23 +141,6 @@ func (l Lock) DegradedMessageForHolder(pod string) string {
 
 // holderFaultMessageSeparator separates the pod's name from the fault in a message of the Degraded condition.
 const holderFaultMessageSeparator = " holds the lock, but "
-
-// degradedPods returns the names of the pods that the Degraded condition is about. It falls back on parsing the
-// message, because operators up to 0.0.6 do not write status.degradedPods, and their CRD prunes it. A message names
-// either one holder, or the first few pods, as in "...: a, b and 3 more; ...".
-func (l Lock) degradedPods() []string {
-	if len(l.Status.DegradedPods) > 0 {
-		return l.Status.DegradedPods
-	}
-	message := l.Condition("Degraded").Message
-	if subject, _, isAboutHolder := strings.Cut(message, holderFaultMessageSeparator); isAboutHolder {
-		return []string{strings.TrimPrefix(subject, "pod ")}
-	}
-	_, names, _ := strings.Cut(message, ": ")
-	names, _, _ = strings.Cut(names, ";")
-	names, _, _ = strings.Cut(names, " and ")
-	return strings.Split(names, ", ")
-}
 
 // ExpectsAppToPoll reports whether an application must poll its sidecar to use this lock. If so, a pod whose
 // application has never polled counts as idle. It returns false if the application can work without polling: when a

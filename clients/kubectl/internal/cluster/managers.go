@@ -51,8 +51,8 @@ func (m ManagedFields) deployTool() string {
 }
 
 // patchFieldManager returns the field manager with which to patch the lock. That is normally the plugin's own name. If
-// Argo CD applies the lock and Flux does not, it is "kubectl-patch". Older plugins use that name, so the
-// ignoreDifferences setting of an Argo CD Application may refer to it.
+// Argo CD applies the lock and Flux does not, it is "kubectl-patch". That is also the manager of a pause by
+// kubectl patch, so one entry in the ignoreDifferences setting of an Argo CD Application covers both.
 func (l Lock) patchFieldManager() string {
 	appliedBy := func(tool string) bool {
 		return slices.ContainsFunc(l.Metadata.ManagedFields, func(m ManagedFields) bool { return m.deployTool() == tool })
@@ -117,8 +117,8 @@ func (l Lock) lastApplied() (manifest lastAppliedManifest) {
 }
 
 // fluxWouldEndPause reports whether Flux would remove spec.suspend in its next reconciliation. That happens if Flux
-// applies the lock, and the names of all field managers of spec.suspend start with "kubectl". Plugins up to 0.0.7 use
-// such a name.
+// applies the lock, and the names of all field managers of spec.suspend start with "kubectl", as after a pause by
+// kubectl patch or kubectl edit.
 func (l Lock) fluxWouldEndPause() bool {
 	entries := l.Metadata.ManagedFields
 	return l.Spec.Suspend &&

@@ -144,10 +144,9 @@ func (d Deployment) WatchesNamespace(namespace string) bool {
 }
 
 // DisablesDefaultNodeSet reports whether the operator's environment shows that the Helm value clusterNodeSet.enabled is
-// false. The oldest charts use other variable names, so for them the value is unknown and the result is false. They are
-// recognized by the absence of HOLDFAST_OWN_NODE_SET.
+// false.
 func (d Deployment) DisablesDefaultNodeSet() bool {
-	return d.envValue("HOLDFAST_OWN_NODE_SET") != "" && d.envValue("HOLDFAST_CLUSTER_NODE_SET") == ""
+	return d.envValue("HOLDFAST_CLUSTER_NODE_SET") == ""
 }
 
 // OperatorDeployments lists the operator's Deployments, one for each installation of Holdfast.

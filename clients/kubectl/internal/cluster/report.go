@@ -20,24 +20,22 @@ const (
 
 var causeCodePattern = regexp.MustCompile(`(?:^|[,;] )([a-z-]+)(?:: |$)`)
 
-// legacyCausePhrases has the phrases that sidecars up to 0.0.4 write instead of a code.
-var legacyCausePhrases = map[NotHeldCause]string{NotHeldUnhealthy: "not healthy", NotHeldAwaitingEarlierLock: "an earlier lock", NotHeldNotPolling: "not ask"}
+var formatNumberPattern = regexp.MustCompile(`(^|[,;] )format \d+, `)
+
+// DisplayMessage returns the message of a sidecar's condition without the format number, which is meant for programs.
+// The number follows the flags, and not every message has it.
+func (c Condition) DisplayMessage() string {
+	return formatNumberPattern.ReplaceAllString(c.Message, "$1")
+}
 
 // NotHeldCause extracts the cause from a condition with the reason NotHeld, or returns "" as the cause. It also returns
 // the message without the code, for display.
 func (c Condition) NotHeldCause() (NotHeldCause, string) {
-	if c.Reason != NotHeld {
-		return "", c.Message
+	message := c.DisplayMessage()
+	if found := causeCodePattern.FindStringSubmatch(message); found != nil && c.Reason == NotHeld {
+		return NotHeldCause(found[1]), strings.Replace(message, found[1]+": ", "", 1)
 	}
-	if found := causeCodePattern.FindStringSubmatch(c.Message); found != nil {
-		return NotHeldCause(found[1]), strings.Replace(c.Message, found[1]+": ", "", 1)
-	}
-	for cause, words := range legacyCausePhrases {
-		if strings.Contains(c.Message, words) {
-			return cause, c.Message
-		}
-	}
-	return "", c.Message
+	return "", message
 }
 
 // UsesHoldfastRun reports whether the pod's program runs under holdfast-run with this lock.
@@ -76,7 +74,6 @@ func (p Pod) IsPolling(lock string) bool { return p.hasFlagInLockCondition(lock,
 
 // hasFlagInLockCondition reports whether the message of the pod's lock condition contains a status flag, which is a
 // fixed phrase such as "asking". words must be the phrase of a ConditionMessage.Flag in the Java module "contract".
-// Older sidecars do not write the newer flags.
 func (p Pod) hasFlagInLockCondition(lock, words string) bool {
 	return strings.Contains(", "+p.LockCondition(lock).Message, ", "+words+", ")
 }

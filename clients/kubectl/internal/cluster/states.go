@@ -78,13 +78,10 @@ type EventReason string
 
 // The Event reasons that the plugin handles specially.
 const (
-	EventAcquired             EventReason = "Acquired"
-	EventAuthorityExpiring    EventReason = "AuthorityExpiring"
-	EventConfigurationRefused EventReason = "ConfigurationRefused"
-	EventFailedCreate         EventReason = "FailedCreate"
-	EventReleased             EventReason = "Released"
-	EventRolloutBlocked       EventReason = "RolloutBlocked"
-	EventSuspensionBroken     EventReason = "SuspensionBroken"
+	EventAuthorityExpiring EventReason = "AuthorityExpiring"
+	EventFailedCreate      EventReason = "FailedCreate"
+	EventRolloutBlocked    EventReason = "RolloutBlocked"
+	EventSuspensionBroken  EventReason = "SuspensionBroken"
 )
 
 // PodPhase is the value of a pod's status.phase.

@@ -52,7 +52,7 @@ func (r *Report) checkWarningEvents(warnings []warningEvent, err error) {
 	for _, w := range warnings {
 		about, datedMessage := w.InvolvedObject, rules.FormatElapsed(w.LastTimestamp, r.Now)+" ago: "+w.Message
 		lock := r.locksByName[about.Namespace+"/"+about.Name]
-		pod := w.RolloutBlockingPodName()
+		pod := w.Related.Name
 		_, holds := lock.TermOf(pod)
 		set := slices.IndexFunc(r.NodeSets, func(set cluster.NodeSet) bool { return set.Metadata.UID == about.UID })
 		switch {
@@ -62,21 +62,10 @@ func (r *Report) checkWarningEvents(warnings []warningEvent, err error) {
 			r.addLockFinding(Fault, lock, w.Message, "kubectl -n "+about.Namespace+" delete pod "+pod)
 		case w.Reason == cluster.EventSuspensionBroken && w.IsAbout(lock) && lock.IsPaused():
 			r.addLockFinding(Remark, lock, "its pause was not certain "+datedMessage, "")
-		case set >= 0 && (w.Reason == cluster.EventAuthorityExpiring || w.isOnlyEvidenceOfRejectedHelmValues(r.NodeSets[set])):
+		case set >= 0 && w.Reason == cluster.EventAuthorityExpiring:
 			r.addNodeSetFinding(Remark, r.NodeSets[set], datedMessage)
 		}
 	}
-}
-
-// isOnlyEvidenceOfRejectedHelmValues reports whether this Event is the only sign that the operator has rejected Helm
-// values. That is so for a ConfigurationRefused Event from an operator up to 0.0.7, which is recognized by the end of
-// its message.
-//
-// Later operators also set the node set's Configured condition, which is more current. Their Events are ignored even if
-// that condition is absent, because they are then stale, as after a rollback to an older operator.
-func (w warningEvent) isOnlyEvidenceOfRejectedHelmValues(set cluster.NodeSet) bool {
-	return w.Reason == cluster.EventConfigurationRefused && set.Condition("Configured").Type == "" &&
-		strings.HasSuffix(w.Message, "; the old configuration stays")
 }
 
 // checkFailedCreate adds a finding for a FailedCreate Event, unless the workload has recovered since. That must be

@@ -20,18 +20,16 @@ const (
 // installation has the objects that the Helm chart has installed. Each error field says why the corresponding objects
 // could not be read.
 type installation struct {
-	operators          []cluster.Deployment
-	webhooks           []cluster.WebhookConfiguration
-	crdSupportsSuspend bool
+	operators []cluster.Deployment
+	webhooks  []cluster.WebhookConfiguration
 
-	operatorsErr, webhooksErr, schemaErr error
+	operatorsErr, webhooksErr error
 }
 
 func readInstallation(api cluster.API) (i installation) {
 	survey.RunConcurrently(
 		func() { i.operators, i.operatorsErr = api.OperatorDeployments() },
-		func() { i.webhooks, i.webhooksErr = api.Webhooks() },
-		func() { i.crdSupportsSuspend, i.schemaErr = api.CRDSupportsSuspend() })
+		func() { i.webhooks, i.webhooksErr = api.Webhooks() })
 	return i
 }
 
@@ -41,10 +39,7 @@ func (r *Report) checkInstallation(api cluster.API, i installation) (image strin
 	switch {
 	case cluster.IsNotFound(r.NodeSetsErr):
 		r.add(Fault, "CRDs", "the cluster does not know RedisNodeSets", installOrUpgradeChartAdvice)
-	case r.reportIfUnreadable("CRDs", "their schema", i.schemaErr):
-	case !i.crdSupportsSuspend:
-		r.add(Remark, "CRDs", "they are older than this plugin, so locks cannot pause and keep no history", "See docs/upgrade.md")
-	default:
+	case r.NodeSetsErr == nil: // checkNodeSets reports any other error.
 		r.add(OK, "CRDs", "the cluster knows DistributedLocks and RedisNodeSets", "")
 	}
 	mayRun := r.checkOperatorReplicas(i)

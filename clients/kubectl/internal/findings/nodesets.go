@@ -72,8 +72,7 @@ func describeNonVotingRedisNodes(set cluster.NodeSet) (why string) {
 			why = strings.TrimPrefix(why+"; "+part, "; ")
 		}
 	}
-	// The oldest release calls this condition FullStrength.
-	switch ready, votes := set.Condition("Ready"), cmp.Or(set.Condition("AllNodesVoting"), set.Condition("FullStrength")); {
+	switch ready, votes := set.Condition("Ready"), set.Condition("AllNodesVoting"); {
 	case ready.Type == "":
 		appendOnce("the operator has not seen it")
 	case ready.Status != cluster.True:

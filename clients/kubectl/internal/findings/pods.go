@@ -76,7 +76,8 @@ func (r *Report) addPodFinding(severity Severity, pod cluster.Pod, message, next
 }
 
 // checkSidecarImages reports the pods whose sidecar image differs from image, which is the one that the webhook injects
-// into new pods. A difference is a Remark and not a Fault, because several sidecar versions may run side by side.
+// into new pods. A difference is a Remark and not a Fault, because the sidecars of the previous release work
+// beside the current ones.
 func (r *Report) checkSidecarImages(image string) {
 	var outdated []string
 	all := 0

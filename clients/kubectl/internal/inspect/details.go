@@ -15,7 +15,7 @@ import (
 // maxTermsInDetails is how many recent terms the status of a single lock shows.
 const maxTermsInDetails = 5
 
-func (p reportPrinter) printDetails(api cluster.API, lock cluster.Lock) {
+func (p reportPrinter) printDetails(lock cluster.Lock) {
 	out, s, snapshot, assessment := p.out, p.Survey, p.LockSnapshot(lock), p.Assess(lock)
 	text.PrintLinef(out, "%s: %s", lock.Metadata.Name, headline(s, lock))
 	if cause := p.FindingForLock(lock); assessment.Why != "" && (cause == nil || cause.Subject == findings.SubjectLocks) {
@@ -39,11 +39,7 @@ func (p reportPrinter) printDetails(api cluster.API, lock cluster.Lock) {
 	if lock.IsMutex() {
 		return
 	}
-	terms, err := readTerms(api, lock)
-	if err != nil {
-		fmt.Fprintln(out)
-		text.PrintLinef(out, "  Earlier terms are missing: %v", err)
-	} else if len(terms) > 0 && lock.IsSharded() {
+	if terms := rules.TermHistory(lock); len(terms) > 0 && lock.IsSharded() {
 		moves := rules.GroupShardMoves(terms)
 		fmt.Fprintln(out)
 		text.PrintTable(out, "  ", shardMoveRows(moves[max(0, len(moves)-maxTermsInDetails):], s.Now))

@@ -2,7 +2,6 @@ package inspect
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"strconv"
 	"time"
@@ -29,8 +28,7 @@ func NewHistoryCommand(session *cli.Session) *cobra.Command {
 		Use:   "history (LOCK... | -l SELECTOR)",
 		Short: "Show who held a lock when, and why each term ended",
 		Long: `Shows the last terms of a lock, newest first: the pod, for how long it held, for how long nobody did before, and why
-the term ended. With an older operator, it reads Events, which usually last an hour and have no reasons.
-Shards that moved together have one line. With -o, the newest term comes last.`,
+the term ended. Shards that moved together have one line. With -o, the newest term comes last.`,
 	}
 	c := &historyCommand{Session: session, output: session.AddOutputFlags(command, "turns", `pod/{.pod}{"\n"}`)}
 	command.Flags().Func("shard", "Only the terms of the shard with this `number`, with their tokens", func(input string) error {
@@ -41,21 +39,21 @@ Shards that moved together have one line. With -o, the newest term comes last.`,
 }
 
 func (c *historyCommand) run(_ context.Context, input string) error {
-	api, out := c.API, c.Out
+	out := c.Out
 	s, lock, err := c.ReadLock(input, survey.OperatorLease)
 	if err != nil {
 		return err
 	} else if lock.IsMutex() {
 		return fmt.Errorf("%s has mode Mutex, and nothing records who held its keys; for the present, see kubectl holdfast keys %v", lock.Metadata.Name, lock)
 	}
-	terms, err := readTerms(api, lock)
-	if err == nil && c.shard != nil {
+	terms := rules.TermHistory(lock)
+	if c.shard != nil {
 		terms, err = filterTermsByShard(lock, terms, *c.shard)
 	}
 	if err != nil {
 		return err
 	} else if !c.output.IsText() {
-		return c.output.Print(map[string]any{"lock": lock.String(), "turns": terms, "fromEvents": !rules.HasCurrentHistory(lock), "warnings": s.Warnings()})
+		return c.output.Print(map[string]any{"lock": lock.String(), "turns": terms, "warnings": s.Warnings()})
 	}
 	s.PrintWarnings(out)
 	if len(terms) == 0 && lock.Status.Transitions == 0 {
@@ -80,22 +78,7 @@ func (c *historyCommand) run(_ context.Context, input string) error {
 		fmt.Fprintln(out)
 		text.PrintTable(out, "  ", termRows(lock, terms, s.Now))
 	}
-	if !rules.HasCurrentHistory(lock) {
-		fmt.Fprintln(out)
-		text.PrintLinef(out, "The lock's status has no history, so this comes from Events. They usually last an hour, and have no reasons.")
-	}
 	return nil
-}
-
-func readTerms(api cluster.API, lock cluster.Lock) ([]rules.TermWithGap, error) {
-	if rules.HasCurrentHistory(lock) || lock.Status.Transitions == 0 {
-		return rules.TermHistory(lock, nil), nil
-	}
-	events, err := api.EventsOf(lock)
-	if cluster.IsRBACDenied(err) {
-		return nil, errors.New("the lock's status has no history, and you may not list Events; ask for the role view")
-	}
-	return rules.TermHistory(lock, events), err
 }
 
 func termRows(lock cluster.Lock, terms []rules.TermWithGap, now time.Time) [][]string {

@@ -31,8 +31,8 @@ func resolveSelection(report *findings.Report, names []cli.ResourceName, selecto
 		lock, err := report.FindLock(name.Name)
 		if report.IsNamespaceMissing {
 			return s, err
-		} else if err != nil {
-			return s, noPodError(report, name.Name)
+		} else if err != nil || name.Kind != "" && name.Kind != cluster.LockKind {
+			return s, noPodError(report, name)
 		}
 		s.locks = append(s.locks, lock)
 	}
@@ -42,31 +42,33 @@ func resolveSelection(report *findings.Report, names []cli.ResourceName, selecto
 }
 
 // podMatchers returns the predicates with which a command-line operand, [TYPE/]NAME, selects pods. The caller uses the
-// first predicate that matches anything.
-//
-// The first one matches a lock or workload by both TYPE and NAME. The others compare only NAME: with the pod, its
-// workload, its locks, and its owners. They apply even if a TYPE is given, for compatibility with older plugin
-// releases, which ignore the TYPE.
+// first predicate that matches anything. Without a TYPE, NAME may be a pod, its workload, one of its locks, or its owner.
 func podMatchers(name cli.ResourceName) []func(cluster.Pod) bool {
-	isOfLock := func(pod cluster.Pod) bool { return slices.Contains(pod.LockNames(), name.Name) }
+	isOfKind := func(kind string) bool { return name.Kind == "" || name.Kind == kind }
+	isOwner := func(owner cluster.OwnerReference) bool {
+		if owner.Name == name.Name {
+			return isOfKind(owner.Kind)
+		}
+		return isOfKind(creatorKinds[owner.Kind]) && hasGeneratedName(owner.Name, name.Name)
+	}
 	return []func(cluster.Pod) bool{
+		func(pod cluster.Pod) bool { return isOfKind("Pod") && pod.Metadata.Name == name.Name },
+		func(pod cluster.Pod) bool { return isOfKind(pod.Workload().Kind) && pod.Workload().Name == name.Name },
 		func(pod cluster.Pod) bool {
-			return name.Kind == cluster.LockKind && isOfLock(pod) || pod.Workload().Kind == name.Kind && pod.Workload().Name == name.Name
+			return isOfKind(cluster.LockKind) && slices.Contains(pod.LockNames(), name.Name)
 		},
-		func(pod cluster.Pod) bool { return pod.Metadata.Name == name.Name },
-		func(pod cluster.Pod) bool { return pod.Workload().Name == name.Name },
-		isOfLock,
-		func(pod cluster.Pod) bool {
-			return slices.ContainsFunc(pod.Metadata.OwnerReferences, func(owner cluster.OwnerReference) bool { return belongsToWorkload(owner.Name, name.Name) })
-		},
+		func(pod cluster.Pod) bool { return slices.ContainsFunc(pod.Metadata.OwnerReferences, isOwner) },
 	}
 }
 
-// belongsToWorkload reports whether a pod's owner is the named workload, or a ReplicaSet or Job that it has created.
-func belongsToWorkload(owner, workload string) bool {
+// creatorKinds maps the kind of a pod's owner to the kind of workload that creates such owners.
+var creatorKinds = map[string]string{"ReplicaSet": "Deployment", "Job": "CronJob"}
+
+// hasGeneratedName reports whether a pod's owner is named like a ReplicaSet or Job that the workload has created.
+func hasGeneratedName(owner, workload string) bool {
 	suffix, hasPrefix := strings.CutPrefix(owner, workload+"-")
 	// The suffix that Kubernetes generates has no vowels, so the workload "pay" does not match the owner "pay-worker".
-	return owner == workload || hasPrefix && !strings.ContainsAny(suffix, "aeiou-")
+	return hasPrefix && !strings.ContainsAny(suffix, "aeiou-")
 }
 
 // addMatching adds the matching pods and rejected workloads with their locks, and reports whether any matched.
@@ -99,13 +101,15 @@ func (s whySelection) filterFindings(report *findings.Report) {
 	report.Findings = slices.Insert(report.Findings, 0, s.rejections...)
 }
 
-func noPodError(report *findings.Report, name string) error {
+func noPodError(report *findings.Report, name cli.ResourceName) error {
 	var names []string
 	for _, pod := range report.Pods {
 		names = append(names, pod.Workload().Name, pod.Metadata.Name)
 	}
 	hint := ""
-	if nearest := text.ClosestMatch(name, names); nearest != "" {
+	if slices.Contains(names, name.Name) {
+		hint = "; " + name.Name + " is no " + name.Kind + ", so leave out the type"
+	} else if nearest := text.ClosestMatch(name.Name, names); nearest != "" {
 		hint = "; did you mean " + nearest + "?"
 	}
 	for _, f := range report.Findings {
@@ -113,5 +117,5 @@ func noPodError(report *findings.Report, name string) error {
 			hint = cmp.Or(hint, "; whether Kubernetes refused its pods is unknown: "+text.SanitizeLine(f.Message))
 		}
 	}
-	return fmt.Errorf("there is no pod of %q in %s%s", name, report.ScopeDescription(), hint)
+	return fmt.Errorf("there is no pod of %q in %s%s", name.Name, report.ScopeDescription(), hint)
 }

@@ -50,7 +50,7 @@ func (c statusCommand) run(_ context.Context, operands []string) error {
 	case !c.output.IsText():
 		return c.output.Print(map[string]any{"locks": lockEntries(report, locks), "warnings": report.Warnings(), "findings": report.Findings})
 	case len(operands) == 1 && !c.output.NoHeaders:
-		p.printDetails(c.API, locks[0])
+		p.printDetails(locks[0])
 	default:
 		p.printOverview(lockEntries(report, locks), c.output)
 	}

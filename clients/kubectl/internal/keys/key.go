@@ -28,7 +28,8 @@ func NewKeyCommand(session *cli.Session) *cobra.Command {
 		Use:   "key LOCK KEY",
 		Short: "Say who holds one key of a Mutex lock",
 		Long: `Lets one sidecar ask the Redis nodes who holds a key. So it also finds a holder that has vanished, and a key that was
-released with keepFor. Write -- before a key that begins with a dash. You need the right to forward ports of pods.`,
+released with keepFor. Write -- before a key that begins with a dash, and all options before that.
+You need the right to forward ports of pods.`,
 		Args: cli.ArgCountBetween(2, 2),
 		ValidArgsFunction: session.CompletionFunc(func(operands []string, word cli.ResourceName) []string {
 			if len(operands) > 0 {

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
 	"net/url"
 	"slices"
 	"strconv"
@@ -59,14 +58,11 @@ func (c keyCommands) runKeys(ctx context.Context, input string) error {
 	leases, failures := []keyLease{}, []string{}
 	for i, response := range queryAllSidecars(c.API, lock, pods) {
 		pod := pods[i].Metadata.Name
-		var statusErr sidecarStatusError
 		switch {
 		case ctx.Err() != nil:
 			return cluster.ErrInterrupted
 		case cluster.IsRBACDenied(response.err):
 			return portForwardDeniedError(lock)
-		case errors.As(response.err, &statusErr) && (statusErr.status == http.StatusNotFound || statusErr.status == http.StatusMethodNotAllowed):
-			failures = append(failures, fmt.Sprintf("%s: its sidecar is too old to list keys; use kubectl holdfast key %v KEY, or upgrade it", pod, lock))
 		case response.err != nil:
 			failures = append(failures, fmt.Sprintf("%s: %v", pod, response.err))
 		default:

@@ -7,6 +7,7 @@ import (
 	"reflect"
 	"regexp"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -30,10 +31,9 @@ type examples struct {
 		Want  []ShardMove
 	}
 	Turns []struct {
-		Name   string
-		Lock   cluster.Lock
-		Events []cluster.ObjectEvent
-		Want   []TermWithGap
+		Name string
+		Lock cluster.Lock
+		Want []TermWithGap
 	}
 }
 
@@ -73,10 +73,25 @@ func TestExamples(t *testing.T) {
 		assertEqual(t, example.Name, Assess(example.LockSnapshot, all.Now), example.Want)
 	}
 	for _, example := range all.Turns {
-		assertEqual(t, example.Name, TermHistory(example.Lock, example.Events), example.Want)
+		assertEqual(t, example.Name, TermHistory(example.Lock), example.Want)
 	}
 	for _, example := range all.Moves {
 		assertEqual(t, example.Name, GroupShardMoves(example.Turns), example.Want)
+	}
+}
+
+func TestFormatNumberInTheMessagesOfPodsChangesNoAssessment(t *testing.T) {
+	flags := regexp.MustCompile(`^(ready for \d+ shards; )?((with holdfast-run|without a worker|short of CPU|failing|never asked|asking|with handOverTimeout), )*`)
+	all := readExamples(t)
+	for _, example := range all.Locks {
+		for _, pod := range example.Pods {
+			for i, condition := range pod.Status.Conditions {
+				if strings.HasPrefix(condition.Type, "holdfast.dev/") {
+					pod.Status.Conditions[i].Message = flags.ReplaceAllString(condition.Message, "${0}format 8, ")
+				}
+			}
+		}
+		assertEqual(t, example.Name, Assess(example.LockSnapshot, all.Now), example.Want)
 	}
 }
 
@@ -123,16 +138,6 @@ func TestAnyPodsGiveOneAnswerThatHidesNoFault(t *testing.T) {
 		hasSickHolder := slices.ContainsFunc(got.Pods, func(v PodVerdict) bool { return v.State == PodHolding && v.NeedsAttention })
 		if got.Group != Healthy && got.Why == "" || got.Group == Healthy && hasSickHolder && !snapshot.Lock.IsMutex() {
 			t.Errorf("seed %d: %+v", seed, got)
-		}
-	}
-}
-
-func TestEventsInAnyOrderGiveTheSameTurns(t *testing.T) {
-	for _, example := range readExamples(t).Turns {
-		for seed := range int64(20) {
-			events := example.Events
-			rand.New(rand.NewSource(seed)).Shuffle(len(events), func(i, d int) { events[i], events[d] = events[d], events[i] })
-			assertEqual(t, example.Name, TermHistory(example.Lock, events), example.Want)
 		}
 	}
 }

@@ -161,7 +161,7 @@ func (d podDiagnoser) diagnoseFromCondition() PodVerdict {
 	case report.Status == cluster.True && d.now.Sub(report.LastTransitionTime) < statusUpdateGracePeriod:
 		return d.diagnoseHolder(report.LastTransitionTime)
 	case report.Status == cluster.True:
-		why := appendDetail("by its own report, which the lock's status does not show", report.Message)
+		why := appendDetail("by its own report, which the lock's status does not show", report.DisplayMessage())
 		if d.lock.IsSharded() {
 			why = "shards " + why
 		}
@@ -171,8 +171,8 @@ func (d podDiagnoser) diagnoseFromCondition() PodVerdict {
 	case d.lock.IsSharded() && (report.Reason == cluster.Campaigning || report.Reason == cluster.NotHeld && cause != cluster.NotHeldStopping):
 		return d.diagnoseWithoutShard(report)
 	case (d.lock.Spec.Suspend || len(d.lock.RemoteClustersPausing()) > 0) && (report.Reason == cluster.Suspended || report.Reason == cluster.Campaigning):
-		// Campaigning also counts as paused here. An older sidecar keeps trying to acquire a paused lock, and the Redis
-		// nodes reject its attempts.
+		// Campaigning also counts as paused here. A sidecar keeps trying to acquire the lock until it learns of the pause,
+		// and the Redis nodes reject its attempts.
 		return d.markBrokenIfAppContainerFails(PodVerdict{State: PodPaused, Why: "the lock is paused"})
 	case report.Reason == cluster.Suspended && d.lock.IsStateOfOtherClustersUnknown():
 		return PodVerdict{State: PodPaused, Why: "another cluster may pause the lock"}
@@ -185,7 +185,7 @@ func (d podDiagnoser) diagnoseFromCondition() PodVerdict {
 	case report.Reason == cluster.Campaigning:
 		return d.markBrokenIfAppContainerFails(d.withPodHealthWarning(PodVerdict{State: PodStandby, Why: "can take over", CanTakeOver: true}))
 	case report.Reason == cluster.NoQuorum:
-		return d.startingOrBroken(report.Message, logs)
+		return d.startingOrBroken(report.DisplayMessage(), logs)
 	case cause == cluster.NotHeldStopping:
 		return PodVerdict{State: PodEnded, Why: "its sidecar stops"}
 	case cause == cluster.NotHeldAwaitingEarlierLock:

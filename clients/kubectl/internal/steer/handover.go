@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -169,6 +170,9 @@ func (c *handOverCommand) run(ctx context.Context, input, requestedSuccessor str
 	}
 	return nil
 }
+
+// operatorResponseTimeout is how long to wait for a running operator to update the lock's status.
+const operatorResponseTimeout = 5 * time.Second
 
 // awaitStatusUpdate waits briefly until the lock's status shows a new term. Call it before removing the hand-over
 // request from the old holder's pod, because the operator reads that annotation to record why the old term ended.

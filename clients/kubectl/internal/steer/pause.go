@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -16,13 +15,6 @@ import (
 	"holdfast.dev/kubectl-holdfast/internal/survey"
 	"holdfast.dev/kubectl-holdfast/internal/text"
 )
-
-// operatorResponseTimeout is how long to wait for a running operator to update the lock's status. If the operator has
-// observed the lock's new generation, but does not acknowledge spec.suspend within this time, the pause command
-// concludes that the operator's version does not support pausing.
-const operatorResponseTimeout = 5 * time.Second
-
-var errOperatorTooOld = errors.New("the operator is too old to pause a lock; upgrade Holdfast")
 
 // suspendCommand implements the commands pause and resume.
 type suspendCommand struct {
@@ -55,8 +47,6 @@ func (c *suspendCommand) pause(ctx context.Context, input string) error {
 	stored, err := c.setSuspend(s, lock, true)
 	if err != nil {
 		return err
-	} else if !stored.Spec.Suspend {
-		return fmt.Errorf("%s is NOT paused: the cluster's definition of locks has no spec.suspend; upgrade Holdfast with its CRDs", lock.Metadata.Name)
 	}
 	if lock.IsMultiCluster() {
 		text.PrintLinef(out, "Clusters share %s, so this pauses it in all of them. Resume it in this one, %s.", lock.Metadata.Name, lock.Status.Cluster)
@@ -64,43 +54,25 @@ func (c *suspendCommand) pause(ctx context.Context, input string) error {
 	if holders := holderNames(stored); holders != "" {
 		text.PrintLinef(out, "Waiting for %s to release %s.", holders, lock.Metadata.Name)
 	}
-	err = c.pollUntil(ctx, c.Clock, c.newPauseCheck(api, lock))
-	if errors.Is(err, permanentError{errOperatorTooOld}) && !lock.Spec.Suspend {
-		// Remove spec.suspend again, or the lock would pause unexpectedly when the operator is upgraded.
-		if _, undoErr := api.SetSuspend(lock, false); undoErr == nil {
-			return fmt.Errorf("%s is NOT paused: %w", lock.Metadata.Name, err)
-		}
-	}
-	if err != nil {
+	if err := c.pollUntil(ctx, c.Clock, func() error { return checkPaused(api, lock) }); err != nil {
 		return fmt.Errorf("%s is NOT paused: %w\nRun the command again to wait longer. To withdraw the request, run kubectl holdfast resume %v", lock.Metadata.Name, err, lock)
 	}
 	text.PrintLinef(out, "%s is paused: no pod holds it or can take it. To end that, run kubectl holdfast resume %v", lock.Metadata.Name, lock)
 	return nil
 }
 
-// newPauseCheck returns a check for pollUntil. It returns nil once the operator has confirmed the pause, and until then
-// an error that says what is pending.
-func (c *suspendCommand) newPauseCheck(api cluster.API, lock cluster.Lock) func() error {
-	var unacknowledgedSince time.Time
-	return func() error {
-		current, err := rereadLock(api, lock)
-		suspended, generation := current.Condition("Suspended"), current.Metadata.Generation
-		switch {
-		case err != nil || current.IsPaused():
-			return err
-		case !current.Spec.Suspend:
-			return permanentError{errors.New("somebody has removed spec.suspend; if a tool applies the lock from Git, set it there")}
-		case suspended.ObservedGeneration >= generation:
-			return stillHeldError(text.SanitizeLine(suspended.Message), current)
-		case current.Condition("Ready").ObservedGeneration < generation:
-			return stillHeldError("the operator has not seen the request; see kubectl holdfast check -n "+lock.Metadata.Namespace, current)
-		case unacknowledgedSince.IsZero():
-			unacknowledgedSince = c.Clock.Now()
-		case c.Clock.Now().Sub(unacknowledgedSince) >= operatorResponseTimeout:
-			return permanentError{errOperatorTooOld}
-		}
-		return stillHeldError("the operator does not answer the request", current)
+// checkPaused returns nil once the operator has confirmed the pause, and until then an error that says what is pending.
+func checkPaused(api cluster.API, lock cluster.Lock) error {
+	current, err := rereadLock(api, lock)
+	switch suspended := current.Condition("Suspended"); {
+	case err != nil || current.IsPaused():
+		return err
+	case !current.Spec.Suspend:
+		return permanentError{errors.New("somebody has removed spec.suspend; if a tool applies the lock from Git, set it there")}
+	case suspended.ObservedGeneration >= current.Metadata.Generation:
+		return stillHeldError(text.SanitizeLine(suspended.Message), current)
 	}
+	return stillHeldError("the operator has not seen the request; see kubectl holdfast check -n "+lock.Metadata.Namespace, current)
 }
 
 func stillHeldError(why string, lock cluster.Lock) error {

@@ -9,22 +9,19 @@ import (
 	"time"
 
 	"holdfast.dev/kubectl-holdfast/internal/cluster"
-	"holdfast.dev/kubectl-holdfast/internal/rules"
 	"holdfast.dev/kubectl-holdfast/internal/survey"
 )
 
 const (
 	holdfastAPIPath = "/apis/holdfast.dev/v1alpha1"
 	pollInterval    = 15 * time.Second
-	// pollDebounceDelay is the wait between a change of a lock and the poll of Events and node sets that it triggers,
-	// so that one poll covers several changes. A change triggers a poll because the operator records an Event just
-	// before it changes a lock.
+	// pollDebounceDelay is the wait between a change of a lock and the poll that it triggers, so that one poll covers
+	// several changes. A change triggers a poll because its cause may be a change of the lock's node set.
 	pollDebounceDelay = time.Second
 )
 
 // A snapshotSource caches the objects of one namespace, or of all, for one browser tab, and builds snapshots from them.
-// It watches locks and pods. It polls node sets, Events and the operator's Lease when a lock changes, and every 15
-// seconds.
+// It watches locks and pods. It polls node sets and the operator's Lease when a lock changes, and every 15 seconds.
 type snapshotSource struct {
 	api *apiClient
 	// namespace is empty for all namespaces.
@@ -40,8 +37,6 @@ type snapshotSource struct {
 	locks                objectCache[cluster.Lock]
 	pods                 objectCache[cluster.Pod]
 	nodeSets             []cluster.NodeSet
-	events               []cluster.ObjectEvent
-	eventsForbidden      bool
 	operatorDownSince    time.Time
 	hasFinishedFirstPoll bool
 	// lastFreshSnapshotTime is the API server's time of the last snapshot that was not stale.
@@ -87,7 +82,7 @@ func trySignal(channel chan struct{}) {
 	}
 }
 
-// poll is the polling loop for node sets, Events and the operator's Lease. It starts after the locks were first listed.
+// poll is the polling loop for node sets and the operator's Lease. It starts after the locks were first listed.
 // A failed poll keeps the previous result, and leaves it to the watches to report the outage.
 func (f *snapshotSource) poll(ctx context.Context) {
 	select {
@@ -95,7 +90,7 @@ func (f *snapshotSource) poll(ctx context.Context) {
 	case <-f.lockChanged:
 	}
 	for ctx.Err() == nil {
-		survey.RunConcurrently(func() { f.pollNodeSets(ctx) }, func() { f.pollEvents(ctx) }, func() { f.pollLease(ctx) })
+		survey.RunConcurrently(func() { f.pollNodeSets(ctx) }, func() { f.pollLease(ctx) })
 		f.update(func() { f.hasFinishedFirstPoll = true })
 		select {
 		case <-ctx.Done():
@@ -129,23 +124,6 @@ func (f *snapshotSource) pollNodeSets(ctx context.Context) {
 	}
 }
 
-func (f *snapshotSource) pollEvents(ctx context.Context) {
-	f.mutex.Lock()
-	areNeeded := slices.ContainsFunc(slices.Collect(maps.Values(f.locks.byUID)), func(lock cluster.Lock) bool {
-		return !lock.IsMutex() && lock.Status.Transitions > 0 && !rules.HasCurrentHistory(lock)
-	})
-	f.mutex.Unlock()
-	if !areNeeded {
-		f.update(func() { f.eventsForbidden = false })
-		return
-	}
-	events, failed := listUnlessForbidden[cluster.ObjectEvent](ctx, f,
-		listTarget{path: f.resourcePath("/api/v1", "events"), fields: "involvedObject.kind=" + cluster.LockKind})
-	if failed == nil || failed.isForbidden() {
-		f.update(func() { f.events, f.eventsForbidden = events, failed != nil })
-	}
-}
-
 func (f *snapshotSource) pollLease(ctx context.Context) {
 	leases, failed := listUnlessForbidden[cluster.Lease](ctx, f,
 		listTarget{path: "/apis/coordination.k8s.io/v1/leases", fields: "metadata.name=holdfast-operator"})
@@ -163,7 +141,7 @@ func (f *snapshotSource) pollLease(ctx context.Context) {
 }
 
 // snapshot returns what the page renders now, by diagnosing the cached locks. With waitForFirstPoll, the result has no
-// locks until node sets, Events and the operator's Lease have been polled once.
+// locks until node sets and the operator's Lease have been polled once.
 func (f *snapshotSource) snapshot(waitForFirstPoll bool) snapshot {
 	f.mutex.Lock()
 	defer f.mutex.Unlock()
@@ -182,15 +160,11 @@ func (f *snapshotSource) snapshot(waitForFirstPoll bool) snapshot {
 	}
 	known := survey.Survey{NodeSets: f.nodeSets}
 	known.SetPods(slices.Collect(maps.Values(f.pods.byUID)))
-	events := map[string][]cluster.ObjectEvent{}
-	for _, event := range f.events {
-		events[event.InvolvedObject.UID] = append(events[event.InvolvedObject.UID], event)
-	}
 	result.Locks = map[string]*lockView{}
-	for uid, lock := range f.locks.byUID {
+	for _, lock := range f.locks.byUID {
 		lockSnapshot := known.LockSnapshot(lock)
 		lockSnapshot.PodsUnknown = f.pods.byUID == nil
-		result.Locks[lock.String()] = newLockView(lockSnapshot, events[uid], f.lastFreshSnapshotTime)
+		result.Locks[lock.String()] = newLockView(lockSnapshot, f.lastFreshSnapshotTime)
 	}
 	return result
 }
@@ -218,8 +192,5 @@ func (f *snapshotSource) warnings() (notes []string) {
 	}
 	explain("locks", f.locks.lastFailure, f.locks.byUID != nil)
 	explain("pods", f.pods.lastFailure, f.pods.byUID != nil)
-	if f.eventsForbidden {
-		notes = append(notes, "You may not list Events here, so some locks show only their present holders.")
-	}
 	return slices.Compact(notes)
 }

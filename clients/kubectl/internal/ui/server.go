@@ -108,7 +108,7 @@ func (s pageServer) streamSnapshots(out http.ResponseWriter, request *http.Reque
 	source, began := startSnapshotSource(ctx, s.get, namespace, s.selector), time.Now()
 	var sent map[string]*lockView
 	for ctx.Err() == nil {
-		// At the start of a stream, briefly omit the locks until node sets and Events have been polled once. A
+		// At the start of a stream, briefly omit the locks until node sets and the Lease have been polled once. A
 		// reconnecting browser tab still shows that data from its previous stream, so locks without it would make the
 		// page flicker.
 		next := source.snapshot(time.Since(began) < maxSnapshotInterval)

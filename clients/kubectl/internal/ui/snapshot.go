@@ -85,7 +85,7 @@ type clusterView struct {
 	HandOver string `json:"handOver,omitempty"`
 }
 
-func newLockView(lockSnapshot rules.LockSnapshot, events []cluster.ObjectEvent, now time.Time) *lockView {
+func newLockView(lockSnapshot rules.LockSnapshot, now time.Time) *lockView {
 	lock := lockSnapshot.Lock
 	shown := &lockView{
 		Namespace: lock.Metadata.Namespace, Name: lock.Metadata.Name, Created: lock.Metadata.CreationTimestamp,
@@ -93,7 +93,7 @@ func newLockView(lockSnapshot rules.LockSnapshot, events []cluster.ObjectEvent, 
 		LeaseDuration: lock.Spec.LeaseDuration, LockDelay: lock.Spec.LockDelay,
 		Assessment: rules.Assess(lockSnapshot, now), Pods: []podView{}, PodsUnknown: lockSnapshot.PodsUnknown, Preferred: rules.FormatPreferredCondition(lock),
 		Holders: append([]cluster.Term{}, lock.Holders()...), UnheldSince: lock.UnheldSince(),
-		Terms: rules.TermHistory(lock, events), Transitions: lock.Status.Transitions,
+		Terms: rules.TermHistory(lock), Transitions: lock.Status.Transitions,
 		Redis: redisView{NodeSet: lock.Spec.NodeSet, VotingNodesSummary: lock.Condition("NodeSetReady").Message},
 	}
 	shown.HolderUnknown = lock.IsStateOfOtherClustersUnknown() && !lock.IsPaused() || len(shown.Holders) == 0 && lock.Condition("Degraded").Reason == cluster.PodNotReporting

@@ -103,16 +103,14 @@ func (r *fakeAPIServer) collectSnapshots(t *testing.T, query string) (all []snap
 	return all
 }
 
-// recentLockList has a lock that was created 30 s before the start of fake time. It has no history, so the plugin needs its Events.
-var recentLockList = map[string]string{"distributedlocks": `{"metadata":{"namespace":"shop","name":"pay","uid":"1","creationTimestamp":"1999-12-31T23:59:30Z"},
-	"status":{"transitions":1}}`}
+// recentLockList has a lock that was created 30 s before the start of fake time.
+var recentLockList = map[string]string{"distributedlocks": `{"metadata":{"namespace":"shop","name":"pay","uid":"1","creationTimestamp":"1999-12-31T23:59:30Z"}}`}
 
 func TestListsHaveTheServersSelectorsAndEndWithTheirTab(t *testing.T) {
 	api := &fakeAPIServer{lists: recentLockList}
 	api.collectSnapshots(t, "?namespace=exec&labelSelector=&fieldSelector=x&resourceVersion=1")
 	const watch = "&resourceVersion=7&timeoutSeconds=30&watch=true"
 	want := []string{
-		"/api/v1/namespaces/exec/events?fieldSelector=involvedObject.kind=DistributedLock",
 		"/api/v1/namespaces/exec/pods?allowWatchBookmarks=true&labelSelector=holdfast.dev/inject=true" + watch,
 		"/api/v1/namespaces/exec/pods?labelSelector=holdfast.dev/inject=true",
 		"/apis/coordination.k8s.io/v1/leases?fieldSelector=metadata.name=holdfast-operator",
@@ -149,7 +147,7 @@ func TestAPictureSaysWhatIsMissingAndAnOldOneKeepsItsTime(t *testing.T) {
 		"You may not list the locks of namespace shop. Enter":                        {"list distributedlocks": 403, "list pods": 403},
 		"You may not watch locks here":                                               {"watch distributedlocks": 403},
 		"You may not watch pods here":                                                {"watch pods": 403},
-		"You may not list Events here":                                               {"list events": 403, "list leases": 403, "list redisnodesets": 403},
+		"You may not list pods here":                                                 {"list pods": 403, "list leases": 403, "list redisnodesets": 403},
 		"This picture is old: your login has expired":                                {"watch distributedlocks": 401, "watch pods": 401},
 		"This picture is old, and the page tries again: a proxy says no":             {"watch pods": 503},
 		"This picture is old, and the page tries again: the API server does not res": {"list distributedlocks": 0},

@@ -182,7 +182,7 @@ func (s step) checkPodRecoveredFromRestart(current cluster.Pod) error {
 			// Do not require the pod to hold or campaign for this lock. It has lost a lock as planned, and with the
 			// start policy WhenHeld it reacquires its locks one at a time. So it may not have reached this one yet.
 		case !takesPart && s.pod.HoldsOrCampaigns(lock):
-			return fmt.Errorf("the sidecar neither holds %s nor campaigns for it: %q", lock, current.LockCondition(lock).Message)
+			return fmt.Errorf("the sidecar neither holds %s nor campaigns for it: %q", lock, current.LockCondition(lock).DisplayMessage())
 		}
 	}
 	// A pod that was planned to lose a lock may stay unready. With a readiness gate only a holder is Ready, and with

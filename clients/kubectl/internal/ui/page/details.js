@@ -193,7 +193,7 @@ const END_REASON_LABELS = new Map([
 ]);
 
 /**
- * Describes why a term ended. A newer operator may write an unknown reason, and terms read from Events have none.
+ * Describes why a term ended. A newer operator may write an unknown reason.
  * @param {Term} term
  */
 const formatEndReason = (term) =>

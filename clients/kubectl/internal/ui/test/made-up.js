@@ -120,15 +120,6 @@ export function shardedLock(key, shards, [gone, ...pods], unowned = []) {
   return lockWithPods(key, { spec: { mode: "Shards", shards }, turns: byAge, pods });
 }
 
-/** @param {string} key @param {string} reason @param {string} message @param {number} minutes */
-export const event = (key, reason, message, minutes) => ({
-  ...object("Event", `${key}.${reason}.${minutes}`),
-  involvedObject: object("DistributedLock", key).metadata,
-  reason,
-  message,
-  lastTimestamp: minutesAgo(minutes),
-});
-
 /** @param {string} key @param {string} [fault] why the last node does not vote */
 export const nodeSet = (key, fault) => ({
   ...object("RedisNodeSet", key),
@@ -157,7 +148,7 @@ export const pausedFor = (minutes) => ({
 /** @type {Scenario} */
 const UNHEALTHY = {
   spec: { appHealth: { httpGet: { path: "/healthz", port: 8080 } } },
-  report: { reason: "NotHeld", message: "its application is not healthy or does not run, so it does not campaign" },
+  report: { reason: "NotHeld", message: "unhealthy: its application is not healthy or does not run, so it does not campaign" },
 };
 
 export const threeLocks = () => [

@@ -6,7 +6,6 @@ import { after, afterEach, before, beforeEach, test } from "node:test";
 import { Browser, eventually } from "./browser.js";
 import { FakeApi } from "./fake-api.js";
 import {
-  event,
   FIRST_TOKEN,
   lockWithPods,
   manyLocks,
@@ -64,7 +63,7 @@ test("locks that need a person come first, and each pod says why", async () => {
   await tab.shows(".needs-you .pods-of-lock td:nth-child(3)", Array(2).fill("its application does not answer GET :8080/healthz"));
   await tab.shows(".fine .turns td:nth-child(4)", ["still holds", "released", "vanished", "handed over"]);
   assert.deepEqual(await tab.each(".mark", "it.ariaLabel"), ["needs you", "fine", "idle"]);
-  assert.ok(!api.requests.includes("list events"), "locks with a history need no Events");
+  assert.ok(!api.requests.includes("list events"), "the page needs no Events");
 });
 
 test("a lock that another cluster holds is fine, has a lane for each cluster, and marks no namesake", async () => {
@@ -182,18 +181,6 @@ test("a lock with prefer shows its condition, and the rank of each pod", async (
 
   await tab.shows(".fine .preferred", ["Preferred: BetterPodSettling: b is better"]);
   await tab.shows(".pods-of-lock td:nth-child(3) span", [" · rank 1 (no entry matches)", " · rank 0 (size=large)"]);
-});
-
-test("with an older operator, Events give the past", async () => {
-  const objects = heldBy("b");
-  objects[0].status.history = undefined;
-  await open([
-    ...objects,
-    event("shop/pay", "Acquired", "a holds with fencing token 7", 40),
-    event("shop/pay", "Released", "a no longer holds the lock", 20),
-  ]);
-
-  await eventually(stretches, ["held", "gap", "held"]);
 });
 
 test("hostile texts stay text, and the policy refuses HTML", async () => {
