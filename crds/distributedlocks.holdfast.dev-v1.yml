@@ -503,8 +503,7 @@ spec:
               degradedPods:
                 description: "The pods that the condition Degraded is about, sorted\
                   \ by name. The condition's reason says what is wrong with them.\
-                  \ Absent if that reason is NoHealthyPod. After an upgrade from 0.0.6\
-                  \ or earlier, it is absent until the status next changes."
+                  \ Absent if that reason is NoHealthyPod."
                 items:
                   maxLength: 317
                   type: "string"

@@ -13,7 +13,7 @@ import java.util.stream.Stream;
  * The settings of a lock, which the operator writes as JSON and a sidecar reads from a mounted file.
  *
  * <p>To add a setting, add a record component, and a line each to {@link #toJson} and {@link #ofJson}. It needs a
- * default, because older operators do not write it. Older sidecars ignore it.
+ * default, because stored files lack it. The sidecars of the last release ignore it.
  *
  * @param namespace the lock's namespace, only as information for people who read the file; empty if the file has none
  * @param maxHold how long one holder may keep the lock; empty for no limit
@@ -25,7 +25,7 @@ import java.util.stream.Stream;
  *     change is pending
  * @param leaseLimit the maximum lease duration of a Mutex lock; empty if only the node set limits its leases
  * @param idleUntil the event until which a new pod has a low priority in the election, see {@link IdleUntil}; empty if
- *     new pods get no such priority, as in the files of older operators
+ *     new pods get no such priority
  * @param handOverTimeout how long a hand-over waits for a worker; empty for the sidecar's default. In mode Shards, it
  *     comes from {@code spec.shardHandOverTimeout}
  */
@@ -54,108 +54,12 @@ public record LockFile(
     public static final String SUFFIX = ".json";
 
     /**
-     * Written in place of the Redis addresses when older sidecars must reject the file, because they would ignore its
-     * lease limit. Such a sidecar quotes this invalid address in its error message, which tells the user what is wrong.
+     * Written as {@code nodes} when the addresses are in {@code limitedNodes}. A sidecar that would ignore the lease
+     * limit rejects this invalid address, and quotes it in its error message. Its leases would otherwise outlast the
+     * quarantine, and a Redis data loss could give two holders.
      */
     private static final String NEEDS_NEWER_SIDECAR_PLACEHOLDER =
             "none, because this lock's maxLeaseDuration needs a newer sidecar";
-
-    /** Creates the settings of a lock without {@link #idleUntil} and {@link #handOverTimeout}. */
-    public LockFile(
-            String lock,
-            String namespace,
-            LockMode mode,
-            int holders,
-            Duration leaseDuration,
-            Duration lockDelay,
-            Optional<Duration> maxHold,
-            Optional<AppHealth> appHealth,
-            Nodes nodeSet,
-            boolean suspend,
-            int shards,
-            List<Map<String, String>> prefer,
-            int nextShards,
-            Optional<LeaseLimit> leaseLimit) {
-        this(
-                lock,
-                namespace,
-                mode,
-                holders,
-                leaseDuration,
-                lockDelay,
-                maxHold,
-                appHealth,
-                nodeSet,
-                suspend,
-                shards,
-                prefer,
-                nextShards,
-                leaseLimit,
-                Optional.empty(),
-                Optional.empty());
-    }
-
-    /** Creates the settings of a lock without a {@link LeaseLimit}. */
-    public LockFile(
-            String lock,
-            String namespace,
-            LockMode mode,
-            int holders,
-            Duration leaseDuration,
-            Duration lockDelay,
-            Optional<Duration> maxHold,
-            Optional<AppHealth> appHealth,
-            Nodes nodeSet,
-            boolean suspend,
-            int shards,
-            List<Map<String, String>> prefer,
-            int nextShards) {
-        this(
-                lock,
-                namespace,
-                mode,
-                holders,
-                leaseDuration,
-                lockDelay,
-                maxHold,
-                appHealth,
-                nodeSet,
-                suspend,
-                shards,
-                prefer,
-                nextShards,
-                Optional.empty());
-    }
-
-    /** Creates the settings of a lock with no pending change of its shard count. */
-    public LockFile(
-            String lock,
-            String namespace,
-            LockMode mode,
-            int holders,
-            Duration leaseDuration,
-            Duration lockDelay,
-            Optional<Duration> maxHold,
-            Optional<AppHealth> appHealth,
-            Nodes nodeSet,
-            boolean suspend,
-            int shards,
-            List<Map<String, String>> prefer) {
-        this(
-                lock,
-                namespace,
-                mode,
-                holders,
-                leaseDuration,
-                lockDelay,
-                maxHold,
-                appHealth,
-                nodeSet,
-                suspend,
-                shards,
-                prefer,
-                0);
-    }
 
     /** Returns the name of a lock's file, which is also its key in the lock's Secret. */
     public static String name(String lock) {
@@ -254,7 +158,6 @@ public record LockFile(
     /**
      * Returns the maximum lease duration for a key of a Mutex lock: the greater of {@link #leaseLimit} and
      * {@link #leaseDuration}, capped at the node set's maximum. Without a lease limit, it is the node set's maximum.
-     * Older sidecars do not know the lease limit, and may grant longer leases.
      */
     public Duration longestKeyLease() {
         Duration max = nodeSet.maxLeaseDuration;
@@ -266,7 +169,7 @@ public record LockFile(
 
     /**
      * Returns the quarantine that this lock needs: how long a Redis node must not grant it after losing its data. By
-     * then, every lease that a sidecar of any version could take with this file has expired. A Shards lock needs two
+     * then, every lease that a sidecar could take with this file has expired. A Shards lock needs two
      * lease durations instead of one, because that is how long Redis keeps a pod's entry in the roster (the list of the
      * pods that share the shards). The result includes {@code lockDelay}, and is capped at the node set's maximum lease
      * duration.
@@ -280,10 +183,7 @@ public record LockFile(
         return Collections.min(List.of(lease.plus(lockDelay), nodeSet.maxLeaseDuration));
     }
 
-    /**
-     * Whether the lock has a lease limit that sidecars must enforce, so that those too old for it must reject the file.
-     * See {@link LeaseLimit#isRequired}.
-     */
+    /** Whether the lock has a lease limit that is {@linkplain LeaseLimit#isRequired required}. */
     public boolean isLeaseLimitRequired() {
         return leaseLimit.filter(LeaseLimit::isRequired).isPresent();
     }
@@ -389,11 +289,7 @@ public record LockFile(
                 : Optional.empty();
     }
 
-    /**
-     * Whether a lock file has a lease limit that sidecars must enforce. Unlike {@link #isLeaseLimitRequired}, it reads
-     * the raw fields, so it also works on a corrupt file.
-     */
-    public static boolean requiresLeaseLimit(Map<?, ?> fields) {
+    private static boolean requiresLeaseLimit(Map<?, ?> fields) {
         return fields.get("nodeSet") instanceof Map<?, ?> set && set.containsKey("limitedNodes");
     }
 
@@ -420,8 +316,9 @@ public record LockFile(
      * The limit on the lease duration that callers of a Mutex lock can get.
      *
      * @param longest the maximum lease duration
-     * @param isRequired whether the file is written so that sidecars of compatibility format 3 or older reject it,
-     *     because they would ignore the limit
+     * @param isRequired whether the file lists its Redis nodes as {@code limitedNodes}, which only a sidecar that
+     *     enforces the limit can read. Only then may the {@linkplain #quarantine quarantine} rely on the limit. It is
+     *     true on the cluster's Redis, except in some stored files up to format 7
      */
     public record LeaseLimit(Duration longest, boolean isRequired) {}
 
@@ -437,13 +334,8 @@ public record LockFile(
      */
     public record AppHealth(String path, int port, Duration period, int failureThreshold, Duration startupTimeout) {
 
-        /** The default of {@link #startupTimeout}. Older sidecars always use it, regardless of the file. */
+        /** The default of {@link #startupTimeout}. */
         public static final Duration DEFAULT_STARTUP_TIMEOUT = Duration.ofMinutes(1);
-
-        /** Creates a health check with the {@link #DEFAULT_STARTUP_TIMEOUT}. */
-        public AppHealth(String path, int port, Duration period, int failureThreshold) {
-            this(path, port, period, failureThreshold, DEFAULT_STARTUP_TIMEOUT);
-        }
 
         private Map<String, Object> toJson() {
             Map<String, Object> json = new LinkedHashMap<>();
@@ -509,20 +401,6 @@ public record LockFile(
             Optional<Sharing> sharing,
             Map<String, String> clusterIps) {
 
-        /** Creates a node set without {@link #clusterIps}. */
-        public Nodes(
-                String name,
-                String uid,
-                Duration maxLeaseDuration,
-                boolean durable,
-                boolean tls,
-                boolean functions,
-                List<String> addresses,
-                boolean external,
-                Optional<Sharing> sharing) {
-            this(name, uid, maxLeaseDuration, durable, tls, functions, addresses, external, sharing, Map.of());
-        }
-
         /** Returns a copy with these {@link #clusterIps}. */
         public Nodes withClusterIps(Map<String, String> ips) {
             return new Nodes(name, uid, maxLeaseDuration, durable, tls, functions, addresses, external, sharing, ips);
@@ -539,8 +417,9 @@ public record LockFile(
             if (external) {
                 json.put("external", true);
             }
-            // A set that several clusters share uses a different JSON key, so that an older sidecar finds no Redis
-            // nodes. That sidecar would mistake a pod of the same name in another cluster for itself.
+            // A set that several clusters share uses a different JSON key, which tells the sidecar to add its cluster
+            // to
+            // its pod's name. Otherwise it would mistake a pod of the same name in another cluster for itself.
             json.put(sharing.isPresent() ? "sharedNodes" : "nodes", addresses);
             if (isLeaseLimitRequired) {
                 json.put("nodes", List.of(NEEDS_NEWER_SIDECAR_PLACEHOLDER));

@@ -214,12 +214,4 @@ public final class PodContract {
                 ? Optional.of(clusterIpService(host.substring(0, dot)) + host.substring(dot))
                 : Optional.empty();
     }
-
-    /**
-     * Returns the host name of a Redis node's ClusterIP Service like {@link #clusterIpHost}, but only for the default
-     * node set (the cluster's Redis). Sidecars up to 0.0.5 use that Service as a fallback only for this set.
-     */
-    public static Optional<String> fallbackHost(String host) {
-        return clusterIpHost(host).filter(_ -> host.startsWith("holdfast-" + CLUSTER_NODE_SET + '-'));
-    }
 }

@@ -76,7 +76,16 @@ class LockFileTest {
     @Test
     void hasDefaultsForWhatOlderOperatorsDoNotWrite() {
         LockFile.Nodes nodes = new LockFile.Nodes(
-                "own", "u-1", Duration.ofMinutes(1), false, false, false, List.of("a:6379"), false, Optional.empty());
+                "own",
+                "u-1",
+                Duration.ofMinutes(1),
+                false,
+                false,
+                false,
+                List.of("a:6379"),
+                false,
+                Optional.empty(),
+                Map.of());
 
         assertThat(LockFile.ofJson(with("ofANewerVersion", 1)))
                 .isEqualTo(new LockFile(
@@ -91,14 +100,27 @@ class LockFileTest {
                         nodes,
                         false,
                         0,
-                        List.of()));
+                        List.of(),
+                        0,
+                        Optional.empty(),
+                        Optional.empty(),
+                        Optional.empty()));
     }
 
     @Test
     void sidecarsThatDoNotKnowClustersFindNoNodesInASharedSet() {
         Optional<Sharing> sharing = Optional.of(new Sharing("fra", List.of("dub", "fra")));
         LockFile.Nodes nodes = new LockFile.Nodes(
-                "eu", "shared.shop.eu", Duration.ofMinutes(1), true, false, false, List.of("a:6379"), true, sharing);
+                "eu",
+                "shared.shop.eu",
+                Duration.ofMinutes(1),
+                true,
+                false,
+                false,
+                List.of("a:6379"),
+                true,
+                sharing,
+                Map.of());
         Duration lease = Duration.ofSeconds(10);
         LockFile file = new LockFile(
                 "payments",
@@ -112,7 +134,11 @@ class LockFileTest {
                 nodes,
                 false,
                 0,
-                List.of());
+                List.of(),
+                0,
+                Optional.empty(),
+                Optional.empty(),
+                Optional.empty());
 
         assertThat(((Map<?, ?>) file.toJson().getOrDefault("nodeSet", NODES)).containsKey("nodes"))
                 .isFalse();

@@ -10,7 +10,6 @@ import io.fabric8.kubernetes.model.annotation.Plural;
 import io.fabric8.kubernetes.model.annotation.ShortNames;
 import io.fabric8.kubernetes.model.annotation.Singular;
 import io.fabric8.kubernetes.model.annotation.Version;
-import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -65,8 +64,7 @@ public class DistributedLock extends CustomResource<DistributedLockSpec, Distrib
      */
     static final long UNSET_OBSERVED_GENERATION = -1;
 
-    private static final DistributedLockStatus DEFAULT_STATUS =
-            new DistributedLockStatus(List.of(), null, null, null, 0, 0, UNSET_OBSERVED_GENERATION);
+    private static final DistributedLockStatus DEFAULT_STATUS = DistributedLockStatus.empty(UNSET_OBSERVED_GENERATION);
 
     /** Stores the CRD's default status as null, so that a lock has no status until the operator has written one. */
     @Override

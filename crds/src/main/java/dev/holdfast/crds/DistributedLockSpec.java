@@ -275,126 +275,6 @@ public record DistributedLockSpec(
         prefer = prefer == null ? null : List.copyOf(prefer);
     }
 
-    /** Creates a spec without {@link #shardHandOverTimeout()}. */
-    public DistributedLockSpec(
-            Mode mode,
-            int holders,
-            @Nullable String nodeSet,
-            Duration leaseDuration,
-            Duration lockDelay,
-            @Nullable Duration maxHold,
-            Exposure exposure,
-            @Nullable AppHealth appHealth,
-            @Nullable Boolean suspend,
-            @Nullable Integer shards,
-            @Nullable List<Map<String, String>> prefer,
-            @Nullable Duration maxLeaseDuration,
-            @Nullable Boolean keepIdleHolder,
-            @Nullable Duration handOverTimeout) {
-        this(
-                mode,
-                holders,
-                nodeSet,
-                leaseDuration,
-                lockDelay,
-                maxHold,
-                exposure,
-                appHealth,
-                suspend,
-                shards,
-                prefer,
-                maxLeaseDuration,
-                keepIdleHolder,
-                handOverTimeout,
-                null);
-    }
-
-    /** Creates a spec without {@code keepIdleHolder} and the hand-over timeouts. */
-    public DistributedLockSpec(
-            Mode mode,
-            int holders,
-            @Nullable String nodeSet,
-            Duration leaseDuration,
-            Duration lockDelay,
-            @Nullable Duration maxHold,
-            Exposure exposure,
-            @Nullable AppHealth appHealth,
-            @Nullable Boolean suspend,
-            @Nullable Integer shards,
-            @Nullable List<Map<String, String>> prefer,
-            @Nullable Duration maxLeaseDuration) {
-        this(
-                mode,
-                holders,
-                nodeSet,
-                leaseDuration,
-                lockDelay,
-                maxHold,
-                exposure,
-                appHealth,
-                suspend,
-                shards,
-                prefer,
-                maxLeaseDuration,
-                null,
-                null);
-    }
-
-    /** Creates a spec without {@link #maxLeaseDuration()} and the fields after it. */
-    public DistributedLockSpec(
-            Mode mode,
-            int holders,
-            @Nullable String nodeSet,
-            Duration leaseDuration,
-            Duration lockDelay,
-            @Nullable Duration maxHold,
-            Exposure exposure,
-            @Nullable AppHealth appHealth,
-            @Nullable Boolean suspend,
-            @Nullable Integer shards,
-            @Nullable List<Map<String, String>> prefer) {
-        this(
-                mode,
-                holders,
-                nodeSet,
-                leaseDuration,
-                lockDelay,
-                maxHold,
-                exposure,
-                appHealth,
-                suspend,
-                shards,
-                prefer,
-                null);
-    }
-
-    /** Creates a spec without {@code shards} and the fields after it. */
-    public DistributedLockSpec(
-            Mode mode,
-            int holders,
-            @Nullable String nodeSet,
-            Duration leaseDuration,
-            Duration lockDelay,
-            @Nullable Duration maxHold,
-            Exposure exposure,
-            @Nullable AppHealth appHealth,
-            @Nullable Boolean suspend) {
-        this(mode, holders, nodeSet, leaseDuration, lockDelay, maxHold, exposure, appHealth, suspend, null, null);
-    }
-
-    /** Creates a spec without {@code suspend} and the fields after it. */
-    public DistributedLockSpec(
-            Mode mode,
-            int holders,
-            @Nullable String nodeSet,
-            Duration leaseDuration,
-            Duration lockDelay,
-            @Nullable Duration maxHold,
-            Exposure exposure,
-            @Nullable AppHealth appHealth) {
-        this(mode, holders, nodeSet, leaseDuration, lockDelay, maxHold, exposure, appHealth, null);
-    }
-
     /** Whether {@code suspend} is true, so that the lock must be paused. */
     public boolean suspends() {
         return Boolean.TRUE.equals(suspend);
@@ -557,11 +437,6 @@ public record DistributedLockSpec(
         public AppHealth {
             periodSeconds = periodSeconds == 0 ? DEFAULT_PERIOD_SECONDS : periodSeconds;
             failureThreshold = failureThreshold == 0 ? DEFAULT_FAILURE_THRESHOLD : failureThreshold;
-        }
-
-        /** Creates a health check without {@code startupTimeout}. */
-        public AppHealth(HttpGet httpGet, int periodSeconds, int failureThreshold) {
-            this(httpGet, periodSeconds, failureThreshold, null);
         }
     }
 

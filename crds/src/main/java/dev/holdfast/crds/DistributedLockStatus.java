@@ -89,8 +89,7 @@ public record DistributedLockStatus(
         Integer shards,
 
         @JsonPropertyDescription("The pods that the condition Degraded is about, sorted by name. The condition's reason"
-                + " says what is wrong with them. Absent if that reason is NoHealthyPod. After an upgrade"
-                + " from 0.0.6 or earlier, it is absent until the status next changes.")
+                + " says what is wrong with them. Absent if that reason is NoHealthyPod.")
         @Size(max = MOST_DEGRADED_PODS)
         @Nullable
         List<String> degradedPods) {
@@ -125,90 +124,10 @@ public record DistributedLockStatus(
         degradedPods = degradedPods == null || degradedPods.isEmpty() ? null : List.copyOf(degradedPods);
     }
 
-    /** Creates a status without {@code degradedPods}. */
-    public DistributedLockStatus(
-            List<Condition> conditions,
-            @Nullable Holder holder,
-            @Nullable List<Holder> holders,
-            @Nullable String heldBy,
-            int candidates,
-            long transitions,
-            long observedGeneration,
-            @Nullable List<Turn> history,
-            @Nullable Boolean barred,
-            @Nullable String cluster,
-            @Nullable List<ClusterShare> clusters,
-            @Nullable HandOverRequest handOver,
-            @Nullable Integer shards) {
-        this(
-                conditions,
-                holder,
-                holders,
-                heldBy,
-                candidates,
-                transitions,
-                observedGeneration,
-                history,
-                barred,
-                cluster,
-                clusters,
-                handOver,
-                shards,
-                null);
-    }
-
-    /** Creates a status without {@code shards} and {@code degradedPods}. */
-    public DistributedLockStatus(
-            List<Condition> conditions,
-            @Nullable Holder holder,
-            @Nullable List<Holder> holders,
-            @Nullable String heldBy,
-            int candidates,
-            long transitions,
-            long observedGeneration,
-            @Nullable List<Turn> history,
-            @Nullable Boolean barred,
-            @Nullable String cluster,
-            @Nullable List<ClusterShare> clusters,
-            @Nullable HandOverRequest handOver) {
-        this(
-                conditions,
-                holder,
-                holders,
-                heldBy,
-                candidates,
-                transitions,
-                observedGeneration,
-                history,
-                barred,
-                cluster,
-                clusters,
-                handOver,
-                null);
-    }
-
-    /** Creates a status without {@code history} and the fields after it. */
-    public DistributedLockStatus(
-            List<Condition> conditions,
-            @Nullable Holder holder,
-            @Nullable List<Holder> holders,
-            @Nullable String heldBy,
-            int candidates,
-            long transitions,
-            long observedGeneration) {
-        this(
-                conditions,
-                holder,
-                holders,
-                heldBy,
-                candidates,
-                transitions,
-                observedGeneration,
-                null,
-                null,
-                null,
-                null,
-                null);
+    /** Returns a status without conditions, holders and history. */
+    public static DistributedLockStatus empty(long observedGeneration) {
+        return new DistributedLockStatus(
+                List.of(), null, null, null, 0, 0, observedGeneration, null, null, null, null, null, null, null);
     }
 
     /** One cluster's participation in a lock that several clusters share. */
@@ -257,13 +176,7 @@ public record DistributedLockStatus(
             @JsonPropertyDescription("The pod's cluster. Absent unless clusters share the lock.")
             @Size(max = 63)
             @Nullable
-            String cluster) {
-
-        /** Creates the holder of a lock that is not shared between clusters. */
-        public Holder(String pod, String uid, @Nullable Integer slot, long fencingToken, @Nullable String since) {
-            this(pod, uid, slot, fencingToken, since, null);
-        }
-    }
+            String cluster) {}
 
     /** A term: the period during which one pod held the lock with one fencing token. */
     @JsonInclude(JsonInclude.Include.NON_NULL)

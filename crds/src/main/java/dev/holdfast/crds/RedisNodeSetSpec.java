@@ -220,34 +220,6 @@ public record RedisNodeSetSpec(
         podAnnotations = podAnnotations == null ? Map.of() : Map.copyOf(podAnnotations);
     }
 
-    /** Creates a spec without {@code podLabels}, {@code podAnnotations} and {@code podDisruptionBudget}. */
-    public RedisNodeSetSpec(
-            int nodes,
-            int pods,
-            String image,
-            List<PullSecret> imagePullSecrets,
-            Duration maxLeaseDuration,
-            @Nullable Storage storage,
-            Resources resources,
-            Tls tls,
-            Scheduling scheduling,
-            @Nullable External external) {
-        this(
-                nodes,
-                pods,
-                image,
-                imagePullSecrets,
-                maxLeaseDuration,
-                storage,
-                resources,
-                tls,
-                scheduling,
-                external,
-                Map.of(),
-                Map.of(),
-                null);
-    }
-
     /** Whether the Redis pods get a PodDisruptionBudget. */
     public boolean wantsDisruptionBudget() {
         return !Boolean.FALSE.equals(podDisruptionBudget);
@@ -269,6 +241,9 @@ public record RedisNodeSetSpec(
                 Resources.NONE,
                 Tls.Off,
                 Scheduling.NONE,
+                null,
+                Map.of(),
+                Map.of(),
                 null);
     }
 
@@ -528,21 +503,6 @@ public record RedisNodeSetSpec(
             clusters = clusters == null ? List.of() : List.copyOf(clusters);
             // Sort by name, so that each Redis node has the same index in all clusters.
             nodes = nodes == null ? Map.of() : Collections.unmodifiableMap(new TreeMap<>(nodes));
-        }
-
-        /** Describes Redis nodes that are listed by their endpoints, none of which an operator runs. */
-        public External(
-                List<String> endpoints,
-                @Nullable String credentialsSecret,
-                Tls tls,
-                List<String> clusters,
-                @Nullable Boolean durable) {
-            this(endpoints, credentialsSecret, tls, clusters, durable, Map.of());
-        }
-
-        /** Describes non-durable Redis nodes that only one cluster uses. */
-        public External(List<String> endpoints, @Nullable String credentialsSecret, Tls tls) {
-            this(endpoints, credentialsSecret, tls, List.of(), null);
         }
     }
 }

@@ -34,12 +34,6 @@ public record RedisNodeSetStatus(
         @Nullable
         String quorumExpectedAt) {
 
-    /** Creates a status without {@code quorumExpectedAt}. */
-    public RedisNodeSetStatus(
-            List<Condition> conditions, List<Node> nodes, int voting, int quorum, long observedGeneration) {
-        this(conditions, nodes, voting, quorum, observedGeneration, null);
-    }
-
     public RedisNodeSetStatus {
         conditions = conditions == null ? List.of() : List.copyOf(conditions);
         nodes = nodes == null ? List.of() : List.copyOf(nodes);
@@ -73,11 +67,5 @@ public record RedisNodeSetStatus(
             @JsonPropertyDescription("The IP address that sidecars use while DNS does not respond. Absent for external"
                     + " Redis nodes.")
             @Nullable
-            String clusterIP) {
-
-        /** Creates a node status without {@code clusterIP}. */
-        public Node(String name, String address, State state, @Nullable String reason) {
-            this(name, address, state, reason, null);
-        }
-    }
+            String clusterIP) {}
 }

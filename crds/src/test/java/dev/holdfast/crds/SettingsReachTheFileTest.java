@@ -9,6 +9,7 @@ import dev.holdfast.contract.LockFile;
 import java.lang.reflect.RecordComponent;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Stream;
@@ -19,7 +20,16 @@ class SettingsReachTheFileTest {
 
     private static final Set<String> ONLY_FOR_THE_OPERATOR = Set.of("/nodeSet", "/exposure");
     private static final LockFile.Nodes NODES = new LockFile.Nodes(
-            "own", "u-1", Duration.ofMinutes(1), true, false, true, List.of("a:6379"), true, Optional.empty());
+            "own",
+            "u-1",
+            Duration.ofMinutes(1),
+            true,
+            false,
+            true,
+            List.of("a:6379"),
+            true,
+            Optional.empty(),
+            Map.of());
 
     private static final String ONE = """
             {"mode": "Leader", "holders": 2, "leaseDuration": "11s", "lockDelay": "1s", "maxHold": "1h",
@@ -66,18 +76,15 @@ class SettingsReachTheFileTest {
 
     /** Another text would make the operator write the Secret of each lock again after an upgrade. */
     @Test
-    void olderNameWritesTheTextOfReleasedVersions() throws Exception {
-        var nodes = new dev.holdfast.crds.LockFile.Nodes(
-                "own", "u-1", Duration.ofMinutes(1), true, false, true, List.of("a:6379"));
+    void fileHasTheTextThatTheLastReleaseWrites() throws Exception {
         DistributedLockSpec spec = json.readValue(ONE, DistributedLockSpec.class);
 
-        assertThat(dev.holdfast.crds.LockFile.of(json, "payments", "shop", spec, nodes)
-                        .toString())
+        assertThat(json.writeValueAsString(spec.file("payments", "shop", NODES).toJson()))
                 .isEqualTo("""
                         {"lock":"payments","namespace":"shop","mode":"Leader","holders":2,"leaseDuration":"11s",\
                         "lockDelay":"1s","maxHold":"1h",\
                         "appHealth":{"path":"/a","port":80,"period":"90s","failureThreshold":1},\
                         "nodeSet":{"name":"own","uid":"u-1","maxLeaseDuration":"1m","durable":true,"tls":false,\
-                        "functions":true,"nodes":["a:6379"]}}""");
+                        "functions":true,"external":true,"nodes":["a:6379"]},"idleUntil":"Asked"}""");
     }
 }

@@ -160,7 +160,7 @@ final class LocalCluster implements AutoCloseable {
         }
         var addresses = servers.stream().map(RedisServer::address).toList();
         return new LockFile.Nodes(
-                set.name(), uid, maxLeaseDuration, false, false, false, addresses, false, Optional.empty());
+                set.name(), uid, maxLeaseDuration, false, false, false, addresses, false, Optional.empty(), Map.of());
     }
 
     void startPods() throws LauncherException {

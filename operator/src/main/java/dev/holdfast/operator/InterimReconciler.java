@@ -22,8 +22,7 @@ import org.slf4j.LoggerFactory;
  */
 final class InterimReconciler implements AutoCloseable {
 
-    /** Uses the class's former name, because users may have that logger name in their log settings. */
-    private static final Logger log = LoggerFactory.getLogger("dev.holdfast.operator.StandIn");
+    private static final Logger log = LoggerFactory.getLogger(InterimReconciler.class);
 
     private static final Duration LEASE_POLL_INTERVAL = Duration.ofSeconds(1);
     private static final Duration ENDPOINT_SYNC_INTERVAL = Duration.ofMillis(100);

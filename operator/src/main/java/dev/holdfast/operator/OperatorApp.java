@@ -135,7 +135,6 @@ final class OperatorApp implements AutoCloseable {
                         config.clusterNodeSetSpec(),
                         config.clusterName(),
                         config.trustsWallClocks().orElse(!installationRecord.wasUpgradedFromOldVersion()),
-                        config.injectionSettings().sidecarImage(),
                         config.hostNetworkCidrs()),
                 config.dedicatedNodeSetSpec(),
                 metrics.newReconcileMetrics());

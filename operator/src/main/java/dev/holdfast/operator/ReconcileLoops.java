@@ -51,8 +51,7 @@ import org.slf4j.LoggerFactory;
  */
 final class ReconcileLoops implements AutoCloseable {
 
-    /** Uses the class's former name, because users may have that logger name in their log settings. */
-    private static final Logger log = LoggerFactory.getLogger("dev.holdfast.operator.Reconciliation");
+    private static final Logger log = LoggerFactory.getLogger(ReconcileLoops.class);
 
     private static final int HTTP_FORBIDDEN = 403;
     private static final int MAX_CONCURRENT_RECONCILIATIONS = 32;

@@ -180,7 +180,7 @@ class ClusterNodeSetTest {
                 server.operatorClients(system.name()),
                 new FakeNodes(_ -> ""),
                 Set.of(system.name()),
-                new NodeSetSettings(system.name(), Duration.ofSeconds(1), Optional.of(spec), "", false, "sidecar"),
+                new NodeSetSettings(system.name(), Duration.ofSeconds(1), Optional.of(spec), "", false),
                 Map.of(),
                 Metrics.NOOP);
     }

@@ -69,7 +69,7 @@ class LocalNodeRestartTest {
         this.namespace = TestNamespace.create(server.client());
         this.login = new LoginSecret(namespace);
         this.authority = OpensslAuthority.create(scratch, "genrsa 2048", "");
-        var settings = new NodeSetSettings("holdfast-system", Duration.ZERO, Optional.empty(), "ams", false, "sidecar");
+        var settings = new NodeSetSettings("holdfast-system", Duration.ZERO, Optional.empty(), "ams", false);
         this.operator = new ReconcileLoops(
                 server.operatorClients(Chart.NAMESPACE),
                 nodes,

@@ -105,7 +105,7 @@ class NamespaceNodeSetsTest {
                 clients,
                 nodes,
                 Set.of(shop.name(), bank.name()),
-                new NodeSetSettings(operator.name(), PROPAGATION, Optional.of(spec), "", false, "sidecar"),
+                new NodeSetSettings(operator.name(), PROPAGATION, Optional.of(spec), "", false),
                 Map.of(),
                 Metrics.NOOP);
         started.start();
@@ -188,7 +188,7 @@ class NamespaceNodeSetsTest {
     void fallbackOfEachAddressIsAServiceWithAClusterIpForTheSamePod() {
         for (String address : provide(shop).nodes().addresses()) {
             String host = Endpoint.parse(address).host();
-            ServiceSpec fallback = service(PodContract.fallbackHost(host).orElseThrow());
+            ServiceSpec fallback = service(PodContract.clusterIpHost(host).orElseThrow());
 
             assertThat(fallback.getClusterIP()).isNotEqualTo("None");
             assertThat(fallback.getPublishNotReadyAddresses()).isTrue();

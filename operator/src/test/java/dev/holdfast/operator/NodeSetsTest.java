@@ -215,7 +215,7 @@ class NodeSetsTest {
                              "holdfast-default-2.%1$s.svc": "%5$s"}}}
                         """.formatted(namespace.name(), uid, clusterIp(0), clusterIp(1), clusterIp(2)), Object.class));
         assertThat(readLikeASidecar(mounted, "payments").appHealth())
-                .hasValue(new AppHealth("/healthz", 8080, Duration.ofSeconds(2), 3));
+                .hasValue(new AppHealth("/healthz", 8080, Duration.ofSeconds(2), 3, AppHealth.DEFAULT_STARTUP_TIMEOUT));
         namespace.awaitLock("payments", "Ready", "Ready");
     }
 

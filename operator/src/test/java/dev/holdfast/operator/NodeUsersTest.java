@@ -43,7 +43,7 @@ class NodeUsersTest {
                         server.operatorClients(Chart.NAMESPACE),
                         nodes,
                         Set.of(namespace.name()),
-                        new NodeSetSettings("holdfast-system", PROPAGATION, Optional.empty(), "", false, "sidecar"),
+                        new NodeSetSettings("holdfast-system", PROPAGATION, Optional.empty(), "", false),
                         Map.of(),
                         Metrics.NOOP)) {
             loops.start();

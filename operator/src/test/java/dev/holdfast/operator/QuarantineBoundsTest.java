@@ -110,12 +110,7 @@ class QuarantineBoundsTest {
                     return method.invoke(nodes, arguments);
                 });
         var settings = new NodeSetSettings(
-                operator.name(),
-                ofSeconds(1),
-                Optional.of(Map.of("maxLeaseDuration", maxLeaseDuration)),
-                "",
-                true,
-                "sidecar");
+                operator.name(), ofSeconds(1), Optional.of(Map.of("maxLeaseDuration", maxLeaseDuration)), "", true);
         var leader = new ReconcileLoops(clients, observed, Set.of(shop.name()), settings, Map.of(), Metrics.NOOP);
         leaders.add(leader);
         return leader;
@@ -360,22 +355,12 @@ class QuarantineBoundsTest {
     }
 
     @Test
-    void mutexCountsAsItsLimitOnlyWhileOlderSidecarsRefuseItsFile() throws IOException {
+    void mutexCountsAsItsLimitWhichItsFileRequires() throws IOException {
         start();
         assertThat(apply("orders", "{mode: Mutex, leaseDuration: 1s, maxLeaseDuration: 2s}")
                         .isLeaseLimitRequired())
                 .isTrue();
         assertThat(bound()).isEqualTo(ofSeconds(2));
-
-        shop.pods().create("older", "10.0.0.1", "orders");
-        shop.pods().killSidecar("older", 2);
-
-        await().atMost(AWAIT_TIMEOUT).until(() -> !file("orders").isLeaseLimitRequired());
-        assertThat(read()).isEqualTo(LONGEST);
-        shop.pods().delete("older");
-        await().during(ofSeconds(2))
-                .atMost(AWAIT_TIMEOUT)
-                .until(() -> !file("orders").isLeaseLimitRequired());
     }
 
     @Test
@@ -383,7 +368,9 @@ class QuarantineBoundsTest {
         start();
         shop.pods().create("older", "10.0.0.1", "orders");
         apply("orders", "{mode: Mutex, leaseDuration: 1s}");
-        apply("orders", "{mode: Mutex, leaseDuration: 1s, maxLeaseDuration: 2s}");
+        assertThat(apply("orders", "{mode: Mutex, leaseDuration: 1s, maxLeaseDuration: 2s}")
+                        .isLeaseLimitRequired())
+                .isTrue();
         assertThat(bound()).isEqualTo(LONGEST);
 
         shop.pods().delete("older");

@@ -115,7 +115,7 @@ class ReleasedObjectsTest {
                                 .noneMatch(condition -> condition.getReason().equals("ObjectRefused"))
                                 .filteredOn(condition -> condition.getStatus().equals("True"))
                                 .extracting(Condition::getType)
-                                .contains("Ready", "Bootstrapped", "Admitted"));
+                                .contains("Ready", "Bootstrapped"));
     }
 
     private void awaitReconciled(DistributedLock stored) {

@@ -203,12 +203,7 @@ class RoutingByRedisTest {
                 nodes,
                 Set.of(namespace.name()),
                 new NodeSetSettings(
-                        Chart.NAMESPACE,
-                        TestReconcileLoops.SECRET_PROPAGATION_TIMEOUT,
-                        Optional.empty(),
-                        "",
-                        false,
-                        "sidecar"),
+                        Chart.NAMESPACE, TestReconcileLoops.SECRET_PROPAGATION_TIMEOUT, Optional.empty(), "", false),
                 Map.of(),
                 Metrics.NOOP);
         started.add(loops);

@@ -101,7 +101,7 @@ final class FakeNodes implements NodeClient {
 
     private Node node(RedisNodeSet set, String name, String address) {
         return set.getSpec().external() != null || isRunning.test(name)
-                ? new Node(name, address, State.Voting, null)
-                : new Node(name, address, State.Unreachable, "it does not run");
+                ? new Node(name, address, State.Voting, null, null)
+                : new Node(name, address, State.Unreachable, "it does not run", null);
     }
 }

@@ -52,12 +52,7 @@ final class NamedCluster implements AutoCloseable {
     void startOperator(String name) {
         stop();
         var settings = new NodeSetSettings(
-                "holdfast-system",
-                TestReconcileLoops.SECRET_PROPAGATION_TIMEOUT,
-                Optional.empty(),
-                name,
-                false,
-                "sidecar");
+                "holdfast-system", TestReconcileLoops.SECRET_PROPAGATION_TIMEOUT, Optional.empty(), name, false);
         operator = new ReconcileLoops(clients, nodes, Set.of(shop.name()), settings, Map.of(), Metrics.NOOP);
         operator.start();
     }

@@ -231,13 +231,9 @@ record TestPods(KubernetesClient client, String namespace) {
 
     /** The kubelet reports that the sidecar has ended. */
     void killSidecar(String pod) {
-        killSidecar(pod, 137);
-    }
-
-    void killSidecar(String pod, int exitCode) {
         patchStatus(pod, PatchType.JSON_MERGE, """
                 {"status":{"initContainerStatuses":[{"name":"%s","image":"sidecar","imageID":"","ready":false,"restartCount":0,\
-                "state":{"terminated":{"exitCode":%d,"finishedAt":"2026-01-01T00:00:05Z"}}}]}}""".formatted(PodContract.SIDECAR, exitCode));
+                "state":{"terminated":{"exitCode":137,"finishedAt":"2026-01-01T00:00:05Z"}}}]}}""".formatted(PodContract.SIDECAR));
     }
 
     /** The kubelet reports that the sidecar runs. */

@@ -41,8 +41,7 @@ final class TestReconcileLoops implements AutoCloseable {
                         .withHttpClientBuilderConsumer(http -> http.addOrReplaceInterceptor("test", interceptor)),
                 nodes,
                 Set.of(namespace.name()),
-                new NodeSetSettings(
-                        "holdfast-system", SECRET_PROPAGATION_TIMEOUT, Optional.empty(), cluster, false, "sidecar"),
+                new NodeSetSettings("holdfast-system", SECRET_PROPAGATION_TIMEOUT, Optional.empty(), cluster, false),
                 Map.of(),
                 metrics);
         reconcileLoops.start();

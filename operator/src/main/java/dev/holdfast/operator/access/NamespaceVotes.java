@@ -69,7 +69,7 @@ record NamespaceVotes(List<Optional<Set<String>>> votingSetUidsByNodeIndex) {
             return node;
         }
         if (votingSetUids.isEmpty()) {
-            return new Node(node.name(), node.address(), State.Unreachable, "it stopped answering");
+            return new Node(node.name(), node.address(), State.Unreachable, "it stopped answering", null);
         }
         long missing = awaited.stream()
                 .filter(uid -> !votingSetUids.get().contains(uid))
@@ -80,7 +80,7 @@ record NamespaceVotes(List<Optional<Set<String>>> votingSetUidsByNodeIndex) {
                         node.name(),
                         node.address(),
                         State.Quarantined,
-                        "it has no vote yet on the locks of " + missing
-                                + (missing == 1 ? " namespace" : " namespaces"));
+                        "it has no vote yet on the locks of " + missing + (missing == 1 ? " namespace" : " namespaces"),
+                        null);
     }
 }

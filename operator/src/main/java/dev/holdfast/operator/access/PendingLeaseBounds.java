@@ -27,8 +27,7 @@ import org.slf4j.LoggerFactory;
  */
 final class PendingLeaseBounds {
 
-    /** Uses the class's former name, because users may have that logger name in their log settings. */
-    private static final Logger log = LoggerFactory.getLogger("dev.holdfast.operator.access.PendingBounds");
+    private static final Logger log = LoggerFactory.getLogger(PendingLeaseBounds.class);
 
     private final KubernetesClient client;
     private final Quarantines.ActivePods pods;

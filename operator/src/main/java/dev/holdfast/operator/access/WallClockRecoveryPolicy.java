@@ -22,8 +22,7 @@ import org.slf4j.LoggerFactory;
  */
 final class WallClockRecoveryPolicy {
 
-    /** Uses the class's former name, because users may have that logger name in their log settings. */
-    private static final Logger log = LoggerFactory.getLogger("dev.holdfast.operator.access.ClockAdmission");
+    private static final Logger log = LoggerFactory.getLogger(WallClockRecoveryPolicy.class);
 
     private static final Duration MAX_CLOCK_SKEW = Duration.ofSeconds(1);
 

@@ -8,9 +8,6 @@ public final class TrimAnnotations {
     /** Marks an object that was too large to keep all fields that the operator compares. */
     public static final String TRUNCATED = "holdfast.dev/too-large";
 
-    /** Holds the sidecar's image on each trimmed pod, because trimming removes the pod's containers. */
-    public static final String SIDECAR_IMAGE = "holdfast.dev/image-of-sidecar";
-
     private TrimAnnotations() {}
 
     public static boolean isTruncated(HasMetadata object) {

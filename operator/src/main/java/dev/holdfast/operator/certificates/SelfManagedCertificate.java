@@ -29,8 +29,7 @@ import org.slf4j.LoggerFactory;
  */
 public final class SelfManagedCertificate extends ServingCertificate {
 
-    /** Uses the class's former name, because users may have that logger name in their log settings. */
-    private static final Logger log = LoggerFactory.getLogger("dev.holdfast.operator.certificates.WebhookCertificate");
+    private static final Logger log = LoggerFactory.getLogger(SelfManagedCertificate.class);
 
     private static final String SECRET_NAME = "holdfast-webhook-certificate";
     private static final int HTTP_FORBIDDEN = 403;

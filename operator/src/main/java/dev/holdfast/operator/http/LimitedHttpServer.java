@@ -34,8 +34,7 @@ import org.slf4j.LoggerFactory;
  */
 public final class LimitedHttpServer extends ConnectionLimiter<ClientConnection> {
 
-    /** Uses the class's former name, because users may have that logger name in their log settings. */
-    private static final Logger log = LoggerFactory.getLogger("dev.holdfast.operator.http.HttpPort");
+    private static final Logger log = LoggerFactory.getLogger(LimitedHttpServer.class);
 
     private static final Limits PROBE_SERVER_LIMITS = new Limits(128, 4L << 20, Duration.ofSeconds(5));
 

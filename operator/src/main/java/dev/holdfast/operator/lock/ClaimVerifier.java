@@ -37,8 +37,7 @@ import org.slf4j.LoggerFactory;
  */
 final class ClaimVerifier extends SimpleInboundEventSource<DistributedLock> {
 
-    /** The logger keeps its name from earlier releases, which users may have in their log settings. */
-    private static final Logger log = LoggerFactory.getLogger("dev.holdfast.operator.lock.ClaimCheck");
+    private static final Logger log = LoggerFactory.getLogger(ClaimVerifier.class);
 
     private static final Duration SCHEDULER_INTERVAL = Duration.ofMillis(250);
 

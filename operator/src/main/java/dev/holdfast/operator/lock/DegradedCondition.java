@@ -18,7 +18,6 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
-import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
@@ -40,12 +39,6 @@ import java.util.stream.Stream;
 record DegradedCondition(String reason, String message, List<String> affectedPods) {
     private static final String REASON_RUNS_WITHOUT_LOCK = "RunsWithoutLock";
     private static final String REASON_POD_NOT_REPORTING = "PodNotReporting";
-
-    /**
-     * The start of the {@code PodNotReporting} message; pod names follow, up to the next semicolon. Do not change the
-     * wording, because version 0.0.6 of the operator and the plugin parses it.
-     */
-    private static final String NOT_REPORTING_MESSAGE_PREFIX = "Redis contradicts what these pods report: ";
 
     private static final Set<String> CONTAINER_STARTING_REASONS = Set.of("ContainerCreating", "PodInitializing");
 
@@ -91,8 +84,8 @@ record DegradedCondition(String reason, String message, List<String> affectedPod
     }
 
     /**
-     * Creates a condition for a problem of a holder. Do not change the format of the message, because released versions
-     * of the plugin parse the pod and the problem from it.
+     * Creates a condition for a problem of a holder. Do not change the start of the message, because the kubectl
+     * plugin removes it to show the problem beside the pod.
      */
     static DegradedCondition forProblemOfHolder(String reason, Pod holder, String problem) {
         String name = holder.getMetadata().getName();
@@ -132,7 +125,7 @@ record DegradedCondition(String reason, String message, List<String> affectedPod
                 .filter(names -> !names.isEmpty())
                 .map(names -> new DegradedCondition(
                         REASON_POD_NOT_REPORTING,
-                        NOT_REPORTING_MESSAGE_PREFIX + ShardStatus.joinAbbreviated(names)
+                        "Redis contradicts what these pods report: " + ShardStatus.joinAbbreviated(names)
                                 + "; their sidecars cannot update them, because they cannot reach the API server, or because their"
                                 + " ServiceAccount was created again; check the network, or restart these pods",
                         names));
@@ -141,26 +134,11 @@ record DegradedCondition(String reason, String message, List<String> affectedPod
     /** The pods that the lock's status names with the reason {@code PodNotReporting}. */
     static Set<String> podsThatStatusListsAsNotReporting(DistributedLock lock) {
         DistributedLockStatus status = lock.getStatus();
-        if (status == null) {
-            return Set.of();
-        }
-        List<String> listed = status.degradedPods();
-        return status.conditions().stream()
-                .filter(condition -> REASON_POD_NOT_REPORTING.equals(condition.getReason()))
-                .flatMap(condition -> listed == null ? podNamesInMessage(condition.getMessage()) : listed.stream())
-                .collect(Collectors.toSet());
-    }
-
-    /**
-     * Parses the pod names from a {@code PodNotReporting} message. This fallback is for version 0.0.6, which writes no
-     * {@code degradedPods} and whose CRD prunes that field.
-     */
-    private static Stream<String> podNamesInMessage(String message) {
-        return message.startsWith(NOT_REPORTING_MESSAGE_PREFIX)
-                ? Stream.of(message.substring(NOT_REPORTING_MESSAGE_PREFIX.length())
-                        .split(";| and ", 2)[0]
-                        .split(", ", -1))
-                : Stream.empty();
+        return status != null
+                        && status.degradedPods() != null
+                        && statusHasAnyReason(lock, Set.of(REASON_POD_NOT_REPORTING))
+                ? Set.copyOf(status.degradedPods())
+                : Set.of();
     }
 
     /**
@@ -169,13 +147,8 @@ record DegradedCondition(String reason, String message, List<String> affectedPod
      * @param lock the lock with its previous status
      */
     void recordEventForNewNonReportingPods(EventRecorder events, DistributedLock lock) {
-        // Compare only the first few pods, which the condition's message names. With an older CRD, the API server drops
-        // status.degradedPods, so only the message records the pods. Any further pods would then seem new in every
-        // reconciliation.
         if (reason.equals(REASON_POD_NOT_REPORTING)
-                && !affectedPods.stream()
-                        .limit(ShardStatus.MAX_LISTED_PODS)
-                        .allMatch(podsThatStatusListsAsNotReporting(lock)::contains)) {
+                && !podsThatStatusListsAsNotReporting(lock).containsAll(affectedPods)) {
             events.warning(lock, reason, lock.getMetadata().getResourceVersion(), message);
         }
     }

@@ -31,8 +31,7 @@ import org.slf4j.LoggerFactory;
  */
 public final class EndpointSync {
 
-    /** The logger keeps its name from earlier releases, which users may have in their log settings. */
-    private static final Logger log = LoggerFactory.getLogger("dev.holdfast.operator.lock.HolderSweep");
+    private static final Logger log = LoggerFactory.getLogger(EndpointSync.class);
 
     /**
      * The maximum number of locks that one call of {@link #syncEndpoints} syncs in parallel. It equals the number of

@@ -111,8 +111,7 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
                 nodeSetSettings,
                 eventSources.claimVerifier,
                 eventSources.terminatedPodLeases,
-                new LockResourceApplier(
-                        dedicatedNodeSetCreator, patches, extendQuarantine, nodeSetSettings.sidecarImage()),
+                new LockResourceApplier(dedicatedNodeSetCreator, patches, extendQuarantine),
                 new HandoverRequester(
                         client, reads, patches, events, eventSources.cordonedNodes::cordonStateOf, wallClock),
                 new TrafficRouter(reads, nanoClock),

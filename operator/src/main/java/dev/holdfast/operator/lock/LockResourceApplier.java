@@ -35,7 +35,6 @@ final class LockResourceApplier {
     private final DedicatedNodeSetCreator dedicatedNodeSetCreator;
     private final PodPatches patches;
     private final BiConsumer<String, List<Secret>> extendQuarantineToCoverLeasesInSecrets;
-    private final String sidecarImage;
     private final ManagedResources<Secret, DistributedLock> secrets = new ManagedResources<>(Secret.class);
     private final ManagedResources<Service, DistributedLock> services =
             // Never delete a Service without an owner as obsolete, even if it has the holder Service's label. It may be
@@ -56,10 +55,8 @@ final class LockResourceApplier {
     LockResourceApplier(
             DedicatedNodeSetCreator dedicatedNodeSetCreator,
             PodPatches patches,
-            BiConsumer<String, List<Secret>> extendQuarantineToCoverLeasesInSecrets,
-            String sidecarImage) {
+            BiConsumer<String, List<Secret>> extendQuarantineToCoverLeasesInSecrets) {
         this.extendQuarantineToCoverLeasesInSecrets = extendQuarantineToCoverLeasesInSecrets;
-        this.sidecarImage = sidecarImage;
         this.dedicatedNodeSetCreator = dedicatedNodeSetCreator;
         this.patches = patches;
     }
@@ -91,15 +88,8 @@ final class LockResourceApplier {
         if (lockLayout.nodes() instanceof NodeSetResolution.Ready ready) {
             // The Secret is written only if Redis nodes are available. Otherwise the sidecars keep their old
             // configuration.
-            SidecarCompatibility sidecars =
-                    usesClusterRedis(lock) && lock.getSpec().maxLeaseDuration() != null
-                            ? existingSecret
-                                    .map(wanted::recordedSidecarCompatibility)
-                                    .orElse(SidecarCompatibility.ANY_VERSION)
-                                    .updatedForCurrentSidecars(sidecarImage, holders.livePods())
-                            : SidecarCompatibility.ANY_VERSION;
             errors.applyAndRecordFailure("Secret", () -> {
-                Secret next = wanted.configurationSecret(ready.nodes(), lockLayout, isPausedElsewhere, sidecars);
+                Secret next = wanted.configurationSecret(ready.nodes(), lockLayout, isPausedElsewhere);
                 existingSecret
                         .filter(Orphans::isOrphan)
                         .ifPresent(orphan -> rejectOwnerlessSecretOfSharedLock(wanted, orphan, ready.nodes()));

@@ -52,9 +52,6 @@ final class LockResources {
     /** The annotation on a sharded lock's Secret that stores the longest lease duration that a pod may still hold. */
     private static final String MAX_HELD_LEASE_DURATION_ANNOTATION = "holdfast.dev/longest-lease";
 
-    /** The annotation on a lock's Secret that stores the image of a sidecar that has rejected the lock file. */
-    private static final String INCOMPATIBLE_SIDECAR_IMAGE_ANNOTATION = "holdfast.dev/older-sidecar";
-
     private static final String HOLDER_COMPONENT_LABEL_VALUE = "holder";
     private static final String SERVICE_NAME_LABEL = "kubernetes.io/service-name";
 
@@ -69,12 +66,13 @@ final class LockResources {
     }
 
     /** The Secret with the configuration of the lock's sidecars. */
-    Secret configurationSecret(
-            LockFile.Nodes nodes, LockLayout lockLayout, boolean isPausedElsewhere, SidecarCompatibility sidecars) {
+    Secret configurationSecret(LockFile.Nodes nodes, LockLayout lockLayout, boolean isPausedElsewhere) {
+        // Only the cluster's Redis shortens its quarantine to a lock's lease limit, and so requires it.
+        boolean isLeaseLimitRequired = spec.nodeSet() == null;
         LockFile file = spec.file(lockName, namespace, nodes)
                 .withShards(lockLayout.shardCount(), lockLayout.resize().newShardCount())
                 .withLeaseLimit(Optional.ofNullable(spec.maxLeaseDuration())
-                        .map(longest -> new LockFile.LeaseLimit(longest, sidecars.isLeaseLimitRequired())));
+                        .map(longest -> new LockFile.LeaseLimit(longest, isLeaseLimitRequired)));
         return new SecretBuilder()
                 .withNewMetadata()
                 .withName(PodContract.lockObject(lockName))
@@ -86,14 +84,6 @@ final class LockResources {
                                 : Map.of(
                                         MAX_HELD_LEASE_DURATION_ANNOTATION,
                                         DurationText.format(lockLayout.maxHeldLeaseDuration())))
-                // Write the annotation even if it is empty. An update never removes an annotation, so an old value
-                // would otherwise remain.
-                .addToAnnotations(
-                        spec.maxLeaseDuration() == null
-                                ? Map.of()
-                                : Map.of(
-                                        INCOMPATIBLE_SIDECAR_IMAGE_ANNOTATION,
-                                        sidecars.incompatibleImage().orElse("")))
                 .endMetadata()
                 .withType("Opaque")
                 .addToData(
@@ -102,15 +92,6 @@ final class LockResources {
                                 (isPausedElsewhere || lockLayout.resize().requiresPause() ? file.suspended() : file)
                                         .toJson())))
                 .build();
-    }
-
-    /** Reads back the sidecar compatibility state that {@link #configurationSecret} stored in this Secret. */
-    SidecarCompatibility recordedSidecarCompatibility(Secret secret) {
-        return new SidecarCompatibility(
-                LockFile.requiresLeaseLimit(
-                        Json.parseObject(SecretStore.decodedValue(secret, LockFile.name(lockName)))),
-                Optional.of(SecretStore.annotationOrEmpty(secret, INCOMPATIBLE_SIDECAR_IMAGE_ANNOTATION))
-                        .filter(image -> !image.isEmpty()));
     }
 
     /** Whether this Secret names a node set that clusters share; see {@link NodeSetNames#uid}. */

@@ -40,8 +40,7 @@ final class LockStatusWriter {
      */
     static final Duration CACHE_SYNC_DELAY = Duration.ofMillis(200);
 
-    private static final DistributedLockStatus EMPTY_STATUS =
-            new DistributedLockStatus(List.of(), null, null, null, 0, 0, 0);
+    private static final DistributedLockStatus EMPTY_STATUS = DistributedLockStatus.empty(0);
 
     private final KubernetesClient client;
     private final EventRecorder events;
@@ -171,7 +170,7 @@ final class LockStatusWriter {
                 crossClusterStatus.handover().map(ClusterHandover::request).orElse(null),
                 modeStatus.shardCount() == 0 ? null : modeStatus.shardCount(),
                 modeStatus.degraded().map(DegradedCondition::affectedPods).orElse(null));
-        if (matchesStoredStatus(status, before)) {
+        if (status.equals(before)) {
             return true;
         }
         modeStatus.beforeWrite(events, holderChanges);
@@ -186,32 +185,6 @@ final class LockStatusWriter {
         modeStatus.afterWrite(events, holderChanges);
         recordSuspensionEvent(lock, suspended);
         return true;
-    }
-
-    /**
-     * Whether the stored status already matches, so that no write is needed. A missing {@code degradedPods} is ignored,
-     * because an older CRD prunes that field and each reconciliation would write again. Readers then fall back on the
-     * condition's message.
-     */
-    static boolean matchesStoredStatus(DistributedLockStatus status, DistributedLockStatus stored) {
-        return status.equals(stored) || withoutDegradedPods(status).equals(stored);
-    }
-
-    private static DistributedLockStatus withoutDegradedPods(DistributedLockStatus status) {
-        return new DistributedLockStatus(
-                status.conditions(),
-                status.holder(),
-                status.holders(),
-                status.heldBy(),
-                status.candidates(),
-                status.transitions(),
-                status.observedGeneration(),
-                status.history(),
-                status.barred(),
-                status.cluster(),
-                status.clusters(),
-                status.handOver(),
-                status.shards());
     }
 
     private static List<Holder> withHolderFromOtherCluster(List<Holder> localHolders, Optional<Holder> holder) {
@@ -238,8 +211,8 @@ final class LockStatusWriter {
     }
 
     /**
-     * Returns {@code status.holders}, or the single {@code status.holder} if that list is absent. Older operator
-     * versions wrote only one of these two fields.
+     * Returns {@code status.holders}, or the single {@code status.holder} if that list is absent, as it is in a
+     * status that was stored before locks could have several holders.
      */
     static List<Holder> holders(DistributedLockStatus status) {
         if (status.holders() != null) {

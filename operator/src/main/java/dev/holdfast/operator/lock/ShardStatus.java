@@ -28,7 +28,7 @@ record ShardStatus(DistributedLock lock, LockHolders pods, LockLayout layout, Pa
      * The maximum number of pod names in a status field or message. This many names of the maximum length still fit
      * into {@code status.heldBy}.
      */
-    static final int MAX_LISTED_PODS = 7;
+    private static final int MAX_LISTED_PODS = 7;
 
     @Override
     public List<Holder> holders() {
@@ -38,7 +38,8 @@ record ShardStatus(DistributedLock lock, LockHolders pods, LockLayout layout, Pa
                         heldLease.pod().getMetadata().getUid(),
                         heldLease.slot(),
                         heldLease.token(),
-                        heldLease.acquiredAt()))
+                        heldLease.acquiredAt(),
+                        null))
                 .toList();
     }
 

@@ -25,8 +25,7 @@ import org.slf4j.LoggerFactory;
  */
 final class TrafficRouter {
 
-    /** The logger keeps its name from earlier releases, which users may have in their log settings. */
-    private static final Logger log = LoggerFactory.getLogger("dev.holdfast.operator.lock.Traffic");
+    private static final Logger log = LoggerFactory.getLogger(TrafficRouter.class);
 
     /**
      * The TTL of the Redis entry that marks a pod as unreachable. It exceeds the resync period, so the operator's

@@ -63,8 +63,7 @@ final class ClusterNodeSetApplier {
 
     private static final int MAX_REASON_CHARS = 400;
 
-    /** Uses the class's former name, because users may have that logger name in their log settings. */
-    private static final Logger log = LoggerFactory.getLogger("dev.holdfast.operator.nodeset.ClusterNodeSet");
+    private static final Logger log = LoggerFactory.getLogger(ClusterNodeSetApplier.class);
 
     private final KubernetesClient client;
     private final EventRecorder events;

@@ -8,6 +8,7 @@ import dev.holdfast.operator.nodeset.clusters.ClusterAgreement;
 import dev.holdfast.operator.nodeset.managed.NodeBootstrap;
 import java.time.Instant;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
@@ -90,7 +91,8 @@ public sealed interface NodeSetResolution {
                 usesRedisFunctions,
                 NodeSetNames.addresses(set),
                 set.getSpec().external() != null,
-                sharing);
+                sharing,
+                Map.of());
         int size = nodes.addresses().size();
         return new Ready(nodes, votingNodeCount > size / 2, votingNodeCount + " of " + size + " Redis nodes vote");
     }

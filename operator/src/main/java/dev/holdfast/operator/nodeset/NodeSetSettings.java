@@ -19,7 +19,6 @@ import java.util.stream.Stream;
  * @param clusterName this cluster's name in multi-cluster node sets; empty if it has none
  * @param trustsWallClocks whether the cluster-wide node set may rely on wall clocks to end a quarantine early after a
  *     majority of its Redis nodes has lost its data
- * @param sidecarImage the sidecar image that is injected into new pods
  * @param operatorHostNetworkCidrs the source addresses of an operator on the host's network; empty for one on the pod network
  */
 public record NodeSetSettings(
@@ -28,7 +27,6 @@ public record NodeSetSettings(
         Optional<Map<String, Object>> clusterNodeSetSpec,
         String clusterName,
         boolean trustsWallClocks,
-        String sidecarImage,
         List<String> operatorHostNetworkCidrs) {
 
     /** Creates the settings for an operator that does not use the host network. */
@@ -37,16 +35,8 @@ public record NodeSetSettings(
             Duration secretPropagationTimeout,
             Optional<Map<String, Object>> clusterNodeSetSpec,
             String clusterName,
-            boolean trustsWallClocks,
-            String sidecarImage) {
-        this(
-                operatorNamespace,
-                secretPropagationTimeout,
-                clusterNodeSetSpec,
-                clusterName,
-                trustsWallClocks,
-                sidecarImage,
-                List.of());
+            boolean trustsWallClocks) {
+        this(operatorNamespace, secretPropagationTimeout, clusterNodeSetSpec, clusterName, trustsWallClocks, List.of());
     }
 
     /**

@@ -135,20 +135,12 @@ final class NodeSetStatusBuilder {
                         bootstrapProgress.isComplete(),
                         bootstrapProgress.reason(),
                         bootstrapProgress.message())
-                .set(
-                        Progress.LEGACY_CONDITION_TYPE,
-                        bootstrapProgress.isComplete(),
-                        bootstrapProgress.reasonForLegacyCondition(),
-                        bootstrapProgress.message())
                 .set("QuorumAvailable", isQuorate, isQuorate ? "Quorum" : "NoQuorum", votes)
                 .set(
                         "AllNodesVoting",
                         areAllNodesVoting(),
                         missing.misconfigurationReason(failureCausesByNode).orElse(strength),
-                        votes)
-                // FullStrength is the former name of AllNodesVoting. It is still written because users' scripts wait
-                // for it, and it keeps its two original reasons.
-                .set("FullStrength", areAllNodesVoting(), strength, votes);
+                        votes);
         if (applyErrorMessage.isEmpty()) {
             rollingUpdatePlan.ifPresent(it -> setUpToDateCondition(it, conditions));
         } else {

@@ -95,7 +95,6 @@ final class TrimRules {
 
     private static final Fields ANNOTATIONS_KEPT_IN_CACHE = HOLDFAST_PREFIXED_FIELDS
             .with(scalar(16 * KIB), "holdfast.dev/rotate-credentials")
-            .with(OBJECT_NAME_SHAPE, "holdfast.dev/older-sidecar")
             .with(
                     SHORT_SCALAR,
                     "holdfast.dev/password-since",
@@ -346,12 +345,11 @@ final class TrimRules {
                 items(100, fields().with(SHORT_SCALAR, "name", "containerPort")).where((port, _) -> port.has("name"));
         Shape containers = items(10, fields().with(ports, "ports"))
                 .where((container, _) -> !container.path("ports").isEmpty());
+        // One more, because the sidecar has ports too.
+        Shape initContainers = items(11, fields().with(ports, "ports"))
+                .where((container, _) -> !container.path("ports").isEmpty());
         Shape gates = items(PodContract.MOST_LOCKS, fields().with(scalar(80), "conditionType"))
                 .where((gate, _) -> isHoldfastCondition(gate.path("conditionType")));
-        Shape initContainers = items(
-                        11,
-                        fields().with(ports, "ports").with(SHORT_SCALAR, "name").with(OBJECT_NAME_SHAPE, "image"))
-                .where((container, _) -> !container.path("ports").isEmpty() || isSidecar(container));
         Fields spec = fields().with(OBJECT_NAME_SHAPE, "nodeName", "serviceAccountName")
                 .with(gates, "readinessGates")
                 .with(items(1, fields().with(stringPrefix(64), "name")), "schedulingGates")
@@ -360,10 +358,7 @@ final class TrimRules {
         return new Resource(
                 API_STATUS_FIELDS.with(metadata, "metadata").with(spec, "spec").with(podStatusFields(), "status"),
                 40 * KIB,
-                (pod, _) -> {
-                    annotateSidecarImage(pod);
-                    mergeContainerPorts(pod);
-                });
+                (pod, _) -> mergeContainerPorts(pod));
     }
 
     private static Fields podStatusFields() {
@@ -436,16 +431,6 @@ final class TrimRules {
 
     private static boolean isSidecar(JsonNode container) {
         return container.path("name").asText().equals(PodContract.SIDECAR);
-    }
-
-    private static void annotateSidecarImage(ObjectNode pod) {
-        pod.at("/spec/initContainers")
-                .valueStream()
-                .filter(TrimRules::isSidecar)
-                .forEach(sidecar -> annotate(
-                        pod,
-                        TrimAnnotations.SIDECAR_IMAGE,
-                        sidecar.path("image").asText()));
     }
 
     /**

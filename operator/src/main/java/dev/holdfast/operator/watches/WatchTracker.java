@@ -18,8 +18,7 @@ import org.slf4j.LoggerFactory;
  */
 public final class WatchTracker {
 
-    /** Uses the class's former name, because users may have that logger name in their log settings. */
-    private static final Logger log = LoggerFactory.getLogger("dev.holdfast.operator.watches.Watches");
+    private static final Logger log = LoggerFactory.getLogger(WatchTracker.class);
 
     /**
      * Time without a response after which a watch is stale. It is long enough for the routine reconnect of a watch, and

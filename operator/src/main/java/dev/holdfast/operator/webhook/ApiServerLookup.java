@@ -23,8 +23,7 @@ import org.slf4j.LoggerFactory;
  * have them yet. Thread-safe.
  */
 public final class ApiServerLookup implements AdmissionHandler.ClusterLookup {
-    /** The logger keeps its name from earlier releases, which users may have in their log settings. */
-    private static final Logger log = LoggerFactory.getLogger("dev.holdfast.operator.webhook.ApiLookup");
+    private static final Logger log = LoggerFactory.getLogger(ApiServerLookup.class);
 
     /** The page size for listing LimitRanges. Only one page is read, because a namespace typically has one or two. */
     private static final long MAX_LIMIT_RANGES = 16;

@@ -19,8 +19,7 @@ import org.slf4j.LoggerFactory;
  * event loop.
  */
 final class ReviewScheduler {
-    /** The logger keeps its name from earlier releases, which users may have in their log settings. */
-    private static final Logger log = LoggerFactory.getLogger("dev.holdfast.operator.webhook.Reviews");
+    private static final Logger log = LoggerFactory.getLogger(ReviewScheduler.class);
 
     /** The estimated memory above which a review counts as large. A typical pod's review needs a tenth of this. */
     private static final long MEMORY_BYTES_ABOVE_WHICH_REVIEW_IS_LARGE = 1L << 20;

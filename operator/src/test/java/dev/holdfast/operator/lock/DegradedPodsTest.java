@@ -12,7 +12,7 @@ import java.util.List;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
-/** The field {@code status.degradedPods}. {@link ReleasedReportsTest} reads a status that lacks it. */
+/** The field {@code status.degradedPods}. */
 class DegradedPodsTest {
 
     @Test
@@ -26,7 +26,7 @@ class DegradedPodsTest {
     }
 
     @Test
-    void faultOfAHolderNamesItInTheFieldAndInTheReleasedWords() {
+    void faultOfAHolderNamesItInTheFieldAndInTheWordsThatThePluginKnows() {
         Pod holder =
                 new PodBuilder().withNewMetadata().withName("a").endMetadata().build();
 
@@ -40,21 +40,6 @@ class DegradedPodsTest {
 
         assertThat(new DegradedCondition("PodNotReporting", "", names).affectedPods())
                 .isEqualTo(names.subList(0, DistributedLockStatus.MOST_DEGRADED_PODS));
-    }
-
-    @Test
-    void statusIsNotWrittenAgainBecauseAnOlderDefinitionHasPrunedTheField() {
-        DistributedLockStatus wanted = status("PodNotReporting", "a");
-
-        assertThat(LockStatusWriter.matchesStoredStatus(wanted, wanted)).isTrue();
-        assertThat(LockStatusWriter.matchesStoredStatus(wanted, status("PodNotReporting")))
-                .isTrue();
-        assertThat(LockStatusWriter.matchesStoredStatus(wanted, status("PodNotReporting", "b")))
-                .isFalse();
-        assertThat(LockStatusWriter.matchesStoredStatus(wanted, status("HolderIdle")))
-                .isFalse();
-        assertThat(LockStatusWriter.matchesStoredStatus(status("PodNotReporting"), wanted))
-                .isFalse();
     }
 
     private static DistributedLockStatus status(String reason, String... pods) {

@@ -120,7 +120,7 @@ class LockHistoryTest {
 
     @Test
     void theHolderInTheStatusOfAnOlderOperatorIsTheFirstTurn() {
-        known = List.of(new Holder("a", "a", null, 100, "2026-12-22T00:00:00Z"));
+        known = List.of(new Holder("a", "a", null, 100, "2026-12-22T00:00:00Z", null));
         hold("b", 200, 0);
 
         assertThat(fold())
@@ -220,7 +220,8 @@ class LockHistoryTest {
                         heldLease.pod().getMetadata().getUid(),
                         spec.holders() > 1 ? heldLease.slot() : null,
                         heldLease.token(),
-                        heldLease.acquiredAt()))
+                        heldLease.acquiredAt(),
+                        null))
                 .toList();
         history = LockHistory.nextHistory(history, known, holders, new TermEndReasons(spec, present, now));
         known = holders;

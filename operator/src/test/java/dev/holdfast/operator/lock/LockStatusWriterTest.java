@@ -23,6 +23,7 @@ import io.fabric8.kubernetes.client.utils.Serialization;
 import java.time.Clock;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
@@ -140,7 +141,8 @@ class LockStatusWriterTest {
                 false,
                 List.of(addresses.split(" ")),
                 true,
-                Optional.empty());
+                Optional.empty(),
+                Map.of());
 
         show(lock, new NodeSetResolution.Ready(nodes, true, "all vote"), LockHolders.of("late", List.of(pod)));
 
@@ -174,18 +176,13 @@ class LockStatusWriterTest {
         assertThat(lock.get().getStatus().transitions()).isEqualTo(2);
     }
 
-    /** The message names seven pods, so the field has more. */
     @Test
-    void aPrunedFieldCausesNeitherAWriteNorAnEvent(KubernetesClient client) {
+    void podsThatDoNotReportCauseOneEvent(KubernetesClient client) {
         var lock = client.resource(create(client));
         List<Pod> pods = IntStream.range(0, 40).mapToObj(i -> pod(i, true)).toList();
         LockHolders contradicted = LockHolders.of("late", pods).withRedisCheckResults(_ -> true, Set.of(), Set.of());
         showDegraded(lock.get(), "starting", contradicted);
         assertThat(lock.get().getStatus().degradedPods()).hasSize(DistributedLockStatus.MOST_DEGRADED_PODS);
-
-        lock.subresource("status").patch(PatchContext.of(PatchType.JSON_MERGE), "{\"status\":{\"degradedPods\":null}}");
-        showDegraded(lock.get(), "starting", contradicted);
-        assertThat(lock.get().getStatus().degradedPods()).isNull();
 
         showDegraded(lock.get(), "still starting", contradicted);
         assertThat(lock.get().getStatus().degradedPods()).isNotNull();
@@ -198,6 +195,19 @@ class LockStatusWriterTest {
                         .getItems())
                 .extracting(Event::getReason)
                 .containsExactly("PodNotReporting");
+    }
+
+    @Test
+    void storedStatusWithoutDegradedPodsGetsThem(KubernetesClient client) {
+        var lock = client.resource(create(client));
+        LockHolders contradicted =
+                LockHolders.of("late", List.of(pod(0, true))).withRedisCheckResults(_ -> true, Set.of(), Set.of());
+        showDegraded(lock.get(), "starting", contradicted);
+        lock.subresource("status").patch(PatchContext.of(PatchType.JSON_MERGE), "{\"status\":{\"degradedPods\":null}}");
+
+        showDegraded(lock.get(), "starting", contradicted);
+
+        assertThat(lock.get().getStatus().degradedPods()).hasSize(1);
     }
 
     private void showDegraded(DistributedLock lock, String aboutNodes, LockHolders pods) {

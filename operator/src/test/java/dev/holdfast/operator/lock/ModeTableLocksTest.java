@@ -159,12 +159,20 @@ class ModeTableLocksTest {
                 Optional.empty(),
                 lock.getSpec().leaseDuration());
         return SecretStore.decodedValue(
-                new LockResources(lock).configurationSecret(nodes, lockLayout, false, SidecarCompatibility.ANY_VERSION),
-                "modes.json");
+                new LockResources(lock).configurationSecret(nodes, lockLayout, false), "modes.json");
     }
 
     private static LockFile.Nodes nodes(Optional<Sharing> sharing) {
         return new LockFile.Nodes(
-                "own", "uid", Duration.ofMinutes(1), false, false, false, List.of("redis:6379"), true, sharing);
+                "own",
+                "uid",
+                Duration.ofMinutes(1),
+                false,
+                false,
+                false,
+                List.of("redis:6379"),
+                true,
+                sharing,
+                Map.of());
     }
 }

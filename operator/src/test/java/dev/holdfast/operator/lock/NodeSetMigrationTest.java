@@ -19,6 +19,7 @@ import io.fabric8.kubernetes.client.utils.Serialization;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.Test;
@@ -35,7 +36,8 @@ class NodeSetMigrationTest {
                     true,
                     List.of("node:6379"),
                     false,
-                    Optional.empty()),
+                    Optional.empty(),
+                    Map.of()),
             true,
             "all vote");
     private static final String OLD = "{\"nodeSet\":{\"uid\":\"old\",\"maxLeaseDuration\":\"2m\"}}";
@@ -224,7 +226,8 @@ class NodeSetMigrationTest {
         String reason = nodes instanceof Waiting waiting ? waiting.reason() : "Ready";
         Condition ready =
                 new ConditionBuilder().withType("Ready").withReason(reason).build();
-        lock.setStatus(new DistributedLockStatus(List.of(ready), null, null, null, 0, 0, 1));
+        lock.setStatus(new DistributedLockStatus(
+                List.of(ready), null, null, null, 0, 0, 1, null, null, null, null, null, null, null));
     }
 
     private static Pod runningPod(String created) {

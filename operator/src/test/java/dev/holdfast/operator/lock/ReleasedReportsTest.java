@@ -33,12 +33,6 @@ class ReleasedReportsTest {
     }
 
     @Test
-    void statusNamesThePodsThatDoNotReport() {
-        assertThat(DegradedCondition.podsThatStatusListsAsNotReporting(lock))
-                .containsExactlyInAnyOrder("web-1", "web-2");
-    }
-
-    @Test
     void statusListsTheDegradedPods() {
         DistributedLock withoutGates = Released.version("822b3278").object(DistributedLock.class, "web");
 

@@ -130,7 +130,8 @@ class ShardClaimsTest {
                         heldLease.pod().getMetadata().getUid(),
                         heldLease.slot(),
                         heldLease.token(),
-                        heldLease.acquiredAt()))
+                        heldLease.acquiredAt(),
+                        null))
                 .toList();
         history = LockHistory.nextHistory(
                 history, known, holders, new TermEndReasons(lock.getSpec(), owners, START.plusSeconds(second)));

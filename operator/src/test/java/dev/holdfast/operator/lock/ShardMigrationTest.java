@@ -23,6 +23,7 @@ import io.fabric8.kubernetes.api.model.ConditionBuilder;
 import io.fabric8.kubernetes.api.model.Pod;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.Test;
@@ -195,14 +196,36 @@ class ShardMigrationTest {
                 : lockLayout.pendingChange().map(Waiting::reason).orElse("Ready");
         var ready = new ConditionBuilder().withType("Ready").withReason(reason).build();
         lock.setStatus(new DistributedLockStatus(
-                List.of(ready), null, null, null, 0, 0, 1, null, null, null, null, null, lockLayout.shardCount()));
+                List.of(ready),
+                null,
+                null,
+                null,
+                0,
+                0,
+                1,
+                null,
+                null,
+                null,
+                null,
+                null,
+                lockLayout.shardCount(),
+                null));
         return lockLayout.shardCount() + " " + reason;
     }
 
     private static Ready ready(Optional<Sharing> sharing) {
         return new Ready(
                 new LockFile.Nodes(
-                        "own", "uid", Duration.ofMinutes(1), false, false, true, List.of("a:1"), false, sharing),
+                        "own",
+                        "uid",
+                        Duration.ofMinutes(1),
+                        false,
+                        false,
+                        true,
+                        List.of("a:1"),
+                        false,
+                        sharing,
+                        Map.of()),
                 true,
                 "all vote");
     }

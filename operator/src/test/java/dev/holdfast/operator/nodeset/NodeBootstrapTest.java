@@ -23,7 +23,7 @@ class NodeBootstrapTest {
 
     private static RedisNodeSet with(Condition... conditions) {
         RedisNodeSet set = Released.version("6b8e1d52").object(RedisNodeSet.class, "mem");
-        set.setStatus(new RedisNodeSetStatus(List.of(conditions), List.of(), 0, 1, 1));
+        set.setStatus(new RedisNodeSetStatus(List.of(conditions), List.of(), 0, 1, 1, null));
         return set;
     }
 
@@ -79,7 +79,7 @@ class NodeBootstrapTest {
         assertThat(stage(with(condition("Admitted", status, reason)))).isEqualTo(stage);
     }
 
-    /** After a rollback, an operator of format 0 changes only its own condition, and the other one stays. */
+    /** An operator of format 0 changed only its own condition, and left the other one in the stored status. */
     @ParameterizedTest
     @CsvSource({"Bootstrapped, Admitted", "Admitted, Bootstrapped"})
     void ifTheConditionsDifferTheNodesAreNotNew(String behind, String ahead) {
@@ -90,25 +90,21 @@ class NodeBootstrapTest {
         assertThat(stage(with(starting, condition(ahead, "True", "Fresh")))).isEqualTo("over");
     }
 
-    /** Otherwise it would take nodes that vote for new ones after a rollback. */
-    @Test
-    void anOperatorOfFormat0CanReadTheRecord() {
-        RedisNodeSet set = with();
-        List<Condition> begun = new NodeSetStatusBuilder(set, Progress.inProgress(), List.of())
-                .build(Clock.systemUTC())
-                .conditions();
-        List<Condition> over = new NodeSetStatusBuilder(set, Progress.succeeded(), List.of())
-                .build(Clock.systemUTC())
-                .conditions();
+    @ParameterizedTest
+    @CsvSource({"False, Admitting, Bootstrapping, begun", "True, Fresh, Fresh, over"})
+    void nextStatusReplacesTheOldNamesAndKeepsTheRecord(String status, String reason, String written, String stage) {
+        RedisNodeSet set = with(condition("Admitted", status, reason), condition("FullStrength", "True", "AllVote"));
 
-        assertThat(Conditions.find(begun, "Admitted")).hasValueSatisfying(condition -> {
-            assertThat(condition.getStatus()).isEqualTo("False");
-            assertThat(condition.getReason()).isEqualTo("Admitting");
-        });
-        assertThat(Conditions.find(over, "Admitted")).hasValueSatisfying(condition -> {
-            assertThat(condition.getStatus()).isEqualTo("True");
-            assertThat(condition.getReason()).isEqualTo("Fresh");
-        });
-        assertThat(over).extracting(Condition::getType).contains("AllNodesVoting", "FullStrength");
+        set.setStatus(new NodeSetStatusBuilder(set, Progress.fromStatus(set).orElseThrow(), List.of())
+                .build(Clock.systemUTC()));
+
+        assertThat(stage(set)).isEqualTo(stage);
+        assertThat(Conditions.find(set.getStatus().conditions(), "Bootstrapped"))
+                .map(Condition::getReason)
+                .contains(written);
+        assertThat(set.getStatus().conditions())
+                .extracting(Condition::getType)
+                .contains("AllNodesVoting")
+                .doesNotContain("Admitted", "FullStrength");
     }
 }

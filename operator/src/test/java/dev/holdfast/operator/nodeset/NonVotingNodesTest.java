@@ -23,7 +23,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 /** The conditions of a set name each node that does not vote, and the mistake behind it. */
 class NonVotingNodesTest {
 
-    private static final Node VOTES = new Node("0", "a:6379", State.Voting, null);
+    private static final Node VOTES = new Node("0", "a:6379", State.Voting, null, null);
 
     private final RedisNodeSet set = Serialization.unmarshal("""
             apiVersion: holdfast.dev/v1alpha1
@@ -42,10 +42,10 @@ class NonVotingNodesTest {
     }
 
     @ParameterizedTest
-    @CsvSource({"Ready", "QuorumAvailable", "AllNodesVoting", "FullStrength"})
+    @CsvSource({"Ready", "QuorumAvailable", "AllNodesVoting"})
     void theMessageNamesEachNodeWithItsAddressAndReason(String type) {
-        Node second = new Node("1", "b:6379", State.Quarantined, "it has replicas; remove them");
-        Node third = new Node("2", "c:6379", State.Unreachable, "no answer in time");
+        Node second = new Node("1", "b:6379", State.Quarantined, "it has replicas; remove them", null);
+        Node third = new Node("2", "c:6379", State.Unreachable, "no answer in time", null);
 
         assertThat(condition(type, VOTES, VOTES, VOTES).getMessage()).isEqualTo("3 of 3 Redis nodes vote, 2 needed");
         assertThat(condition(type, VOTES, VOTES, third).getMessage())
@@ -68,20 +68,20 @@ class NonVotingNodesTest {
     void aMistakeHasAReasonOfItsOwn(FailureCause cause, String reason) {
         List<Node> seen = List.of(
                 VOTES,
-                new Node("1", "b:6379", State.Unreachable, "no answer in time"),
-                new Node("2", "c:6379", State.Quarantined, "any words"));
+                new Node("1", "b:6379", State.Unreachable, "no answer in time", null),
+                new Node("2", "c:6379", State.Quarantined, "any words", null));
         NodeSetStatusBuilder status = new NodeSetStatusBuilder(set, Progress.succeeded(), seen);
         status.failureCausesByNode = Map.of("1", FailureCause.TIMEOUT, "2", cause);
 
         assertThat(status.build(Clock.systemUTC()).conditions())
                 .extracting(Condition::getType, Condition::getReason)
-                .contains(tuple("AllNodesVoting", reason), tuple("FullStrength", "SomeDoNotVote"));
+                .contains(tuple("AllNodesVoting", reason));
     }
 
     @Test
     void longTextsAreCutBetweenCharacters() {
         String smiley = Character.toString(0x1F600);
-        Node talkative = new Node("2", "c".repeat(50_000), State.Unreachable, "!" + smiley.repeat(50_000));
+        Node talkative = new Node("2", "c".repeat(50_000), State.Unreachable, "!" + smiley.repeat(50_000), null);
 
         assertThat(condition("Ready", VOTES, VOTES, talkative).getMessage())
                 .hasSizeLessThan(1_000)
@@ -90,7 +90,7 @@ class NonVotingNodesTest {
 
     @Test
     void theSameNodesGiveTheSameStatusLater() {
-        Node silent = new Node("2", "c:6379", State.Unreachable, "no answer in time");
+        Node silent = new Node("2", "c:6379", State.Unreachable, "no answer in time", null);
         set.setStatus(status(Clock.systemUTC(), VOTES, VOTES, silent));
 
         assertThat(status(Clock.offset(Clock.systemUTC(), Duration.ofHours(1)), VOTES, VOTES, silent))

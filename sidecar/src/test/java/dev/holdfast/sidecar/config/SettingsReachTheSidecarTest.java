@@ -33,7 +33,8 @@ class SettingsReachTheSidecarTest {
                 seconds,
                 seconds,
                 Optional.of(seconds),
-                Optional.of(new LockFile.AppHealth("/" + number, number, seconds, number)),
+                Optional.of(new LockFile.AppHealth(
+                        "/" + number, number, seconds, number, LockFile.AppHealth.DEFAULT_STARTUP_TIMEOUT)),
                 new LockFile.Nodes(
                         "set-" + number,
                         "uid-" + number,
@@ -43,7 +44,8 @@ class SettingsReachTheSidecarTest {
                         flag,
                         List.of("redis-" + number + ":6379"),
                         flag,
-                        Optional.empty()),
+                        Optional.empty(),
+                        Map.of()),
                 flag,
                 number + 1,
                 List.of(Map.of("size", "size-" + number)),
@@ -105,7 +107,7 @@ class SettingsReachTheSidecarTest {
     private static LockFile shared(Optional<Sharing> sharing) {
         Duration lease = Duration.ofSeconds(10);
         LockFile.Nodes nodes =
-                new LockFile.Nodes("eu", "uid", lease, false, false, false, List.of("a:6379"), true, sharing);
+                new LockFile.Nodes("eu", "uid", lease, false, false, false, List.of("a:6379"), true, sharing, Map.of());
         return new LockFile(
                 "payments",
                 "",
@@ -118,7 +120,11 @@ class SettingsReachTheSidecarTest {
                 nodes,
                 false,
                 0,
-                List.of());
+                List.of(),
+                0,
+                Optional.empty(),
+                Optional.empty(),
+                Optional.empty());
     }
 
     /** Without the addresses of lambdas, which always differ. */

@@ -33,8 +33,7 @@ import org.slf4j.LoggerFactory;
  */
 public final class CordonedNodeEventSource extends SimpleInboundEventSource<DistributedLock> {
 
-    /** The logger keeps its name from earlier releases, which users may have in their log settings. */
-    private static final Logger log = LoggerFactory.getLogger("dev.holdfast.operator.lock.handover.CordonedMachines");
+    private static final Logger log = LoggerFactory.getLogger(CordonedNodeEventSource.class);
 
     /**
      * The delay before the watch is retried after a 403 response. It is long because each refusal is logged, and

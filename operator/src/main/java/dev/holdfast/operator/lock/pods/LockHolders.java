@@ -523,19 +523,6 @@ public record LockHolders(
                 .anyMatch(container -> terminatedSince(Instant.EPOCH.toString(), container.getLastState()));
     }
 
-    /**
-     * Whether the pod's sidecar, in its current or its previous run, has exited with the code for an invalid
-     * configuration.
-     */
-    public static boolean hasSidecarRejectedConfiguration(Pod pod) {
-        return sidecarStatus(pod)
-                .flatMap(container -> Stream.of(container.getState(), container.getLastState()))
-                .anyMatch(state -> state != null
-                        && state.getTerminated() != null
-                        && Integer.valueOf(PodContract.EXIT_BAD_CONFIGURATION)
-                                .equals(state.getTerminated().getExitCode()));
-    }
-
     private static Stream<ContainerStatus> sidecarStatus(Pod pod) {
         return Stream.ofNullable(pod.getStatus())
                 .flatMap(status -> status.getInitContainerStatuses().stream())

@@ -62,7 +62,7 @@ final class LocalNodeRestart {
         }
         StatefulSet statefulSet = localNodeSnapshot.statefulSet().get();
         Node own = nodeStates.get(node.nodeIndex());
-        List<Node> asPod = List.of(new Node(node.objectName(), own.address(), own.state(), own.reason()));
+        List<Node> asPod = List.of(new Node(node.objectName(), own.address(), own.state(), own.reason(), null));
         errors.runOrThrowIfTransient("Pod", () -> nodeReplacement.syncReadinessGates(List.of(statefulSet), asPod));
         boolean isTerminating = localNodeSnapshot
                 .pod()

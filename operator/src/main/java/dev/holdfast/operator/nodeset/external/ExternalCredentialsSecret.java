@@ -98,7 +98,8 @@ public final class ExternalCredentialsSecret {
                                 node.name(),
                                 node.address(),
                                 node.state(),
-                                loginFailureCause() + " (" + node.reason() + ')')
+                                loginFailureCause() + " (" + node.reason() + ')',
+                                null)
                         : node)
                 .toList();
     }

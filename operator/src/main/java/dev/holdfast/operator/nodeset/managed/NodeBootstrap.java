@@ -136,11 +136,8 @@ public final class NodeBootstrap {
     public record Progress(boolean isComplete, String reason, String message) {
 
         public static final String CONDITION_TYPE = "Bootstrapped";
-        /**
-         * The name that the {@code Bootstrapped} condition had in the earliest operator versions (compatibility format
-         * 0). It is still written, because an operator of that version reads it after a rollback.
-         */
-        public static final String LEGACY_CONDITION_TYPE = "Admitted";
+        /** The name of the {@code Bootstrapped} condition in a status of format 0. It is only read. */
+        private static final String FORMAT_0_CONDITION_TYPE = "Admitted";
 
         private static final String REASON_NODES_STARTING = "NodesStarting";
         private static final String REASON_OBJECT_REFUSED = "ObjectRefused";
@@ -191,12 +188,12 @@ public final class NodeBootstrap {
             if (set.getStatus() == null) {
                 return Optional.empty();
             }
-            List<Progress> records = Stream.of(CONDITION_TYPE, LEGACY_CONDITION_TYPE)
+            List<Progress> records = Stream.of(CONDITION_TYPE, FORMAT_0_CONDITION_TYPE)
                     .flatMap(type -> Conditions.find(set.getStatus().conditions(), type).stream())
                     .map(Progress::fromCondition)
                     .toList();
-            // After a rollback, only one of the conditions Bootstrapped and Admitted (its former name) is up to date,
-            // so use the one that shows more progress.
+            // A stored status may have both conditions, of which only one is up to date if an operator of format 0
+            // wrote last. So use the one that shows more progress.
             return Stream.<Predicate<Progress>>of(Progress::isComplete, Progress::isInProgress, _ -> true)
                     .flatMap(stage -> records.stream().filter(stage))
                     .findFirst()
@@ -215,11 +212,6 @@ public final class NodeBootstrap {
 
         public boolean isInProgress() {
             return reason.equals(REASON_BOOTSTRAPPING);
-        }
-
-        /** Returns the reason to write in the legacy condition {@link #LEGACY_CONDITION_TYPE}. */
-        public String reasonForLegacyCondition() {
-            return isInProgress() ? "Admitting" : reason;
         }
     }
 }

@@ -24,20 +24,12 @@ final class ClusterIpResolver {
     /** The ClusterIP of each Redis host name, least recently used first. */
     private final LinkedHashMap<String, String> clusterIpsByHost = new LinkedHashMap<>();
 
-    /**
-     * The resolver for managed Redis nodes. It is told that every host name is a Kubernetes Service, so that it looks
-     * names up only in the cluster's DNS zone. A default resolver does so only for a host with a known ClusterIP or a
-     * fallback host, and a node set's status lists its ClusterIPs only after the bootstrap.
-     */
-    private final NodeResolver resolver = NodeResolver.ofServices(this::clusterIp);
+    private final NodeResolver resolver = new NodeResolver(this::clusterIp);
 
     /**
-     * Caches the ClusterIP of a managed Redis node, and returns the endpoint to connect to. For the cluster-wide node
-     * set, that endpoint has the node's ClusterIP Service as a fallback host.
-     *
-     * <p>Other sets get no fallback host, because older sidecars use none for them. With one, the operator would reach
-     * a replaced Redis pod before those sidecars do, and would evict the next pod too early; see decision 66 in
-     * docs/decisions.md.
+     * Caches the ClusterIP of a managed Redis node, and returns the endpoint to connect to. That endpoint has
+     * the node's ClusterIP Service as a fallback host, as it has in the sidecars. So both reach a replaced Redis pod at
+     * the same time, and the operator does not evict the next pod too early.
      */
     Endpoint registerEndpoint(Endpoint node, RedisNodeSet set) {
         if (set.getSpec().external() != null) {
@@ -53,7 +45,7 @@ final class ClusterIpResolver {
                 clusterIpsByHost.pollFirstEntry();
             }
         }
-        return node.withFallback(PodContract::fallbackHost);
+        return node.withFallback(PodContract::clusterIpHost);
     }
 
     /** Returns the resolver for a managed node set, or empty for an external set, which has no known ClusterIPs. */

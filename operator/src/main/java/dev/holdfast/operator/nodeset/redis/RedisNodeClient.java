@@ -124,9 +124,9 @@ public final class RedisNodeClient implements NodeClient, AutoCloseable {
 
     private static Node toNodeStatus(String name, String address, NodeStatus engineStatus) {
         return switch (engineStatus.state()) {
-            case VOTING -> new Node(name, address, State.Voting, null);
-            case QUARANTINED -> new Node(name, address, State.Quarantined, truncatedReason(engineStatus));
-            case UNREACHABLE -> new Node(name, address, State.Unreachable, truncatedReason(engineStatus));
+            case VOTING -> new Node(name, address, State.Voting, null, null);
+            case QUARANTINED -> new Node(name, address, State.Quarantined, truncatedReason(engineStatus), null);
+            case UNREACHABLE -> new Node(name, address, State.Unreachable, truncatedReason(engineStatus), null);
         };
     }
 

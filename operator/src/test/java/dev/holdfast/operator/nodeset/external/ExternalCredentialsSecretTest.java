@@ -112,7 +112,7 @@ class ExternalCredentialsSecretTest {
 
     @Test
     void anotherFailureIsNotBlamedOnTheSecret() {
-        Node silent = new Node("0", "a:6379", State.Unreachable, "no answer in time");
+        Node silent = new Node("0", "a:6379", State.Unreachable, "no answer in time", null);
 
         assertThat(new ExternalCredentialsSecret("login", Optional.empty())
                         .explainLoginFailures(

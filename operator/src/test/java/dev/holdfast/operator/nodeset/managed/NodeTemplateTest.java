@@ -79,7 +79,8 @@ class NodeTemplateTest {
                     List.of(),
                     0,
                     1,
-                    1));
+                    1,
+                    null));
         }
 
         assertThat(SpreadRule.choose(

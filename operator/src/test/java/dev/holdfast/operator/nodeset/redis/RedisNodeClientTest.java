@@ -91,7 +91,10 @@ class RedisNodeClientTest {
                 Resources.NONE,
                 tls,
                 Scheduling.NONE,
-                external.orElse(null)));
+                external.orElse(null),
+                Map.of(),
+                Map.of(),
+                null));
         return set;
     }
 
@@ -208,7 +211,8 @@ class RedisNodeClientTest {
                 RedisNodeClient nodes = new RedisNodeClient()) {
             List<String> endpoints =
                     servers.set().nodes().stream().map(Endpoint::toString).toList();
-            RedisNodeSet set = set(Tls.Off, Optional.of(new External(endpoints, null, Tls.Off)));
+            RedisNodeSet set =
+                    set(Tls.Off, Optional.of(new External(endpoints, null, Tls.Off, List.of(), null, Map.of())));
             assertThat(NodeSetResolution.ready(set, "uid", false, 3).nodes().external())
                     .isTrue();
 
@@ -306,8 +310,10 @@ class RedisNodeClientTest {
         try (ServerSocket odd = new ServerSocket(0, 50, InetAddress.getLoopbackAddress());
                 RedisNodeClient nodes = new RedisNodeClient()) {
             Thread.ofVirtual().start(() -> answerAll(odd, answer + "\r\n"));
-            RedisNodeSet set =
-                    set(Tls.Off, Optional.of(new External(List.of("localhost:" + odd.getLocalPort()), null, Tls.Off)));
+            RedisNodeSet set = set(
+                    Tls.Off,
+                    Optional.of(new External(
+                            List.of("localhost:" + odd.getLocalPort()), null, Tls.Off, List.of(), null, Map.of())));
 
             Node node = nodes.inspect(set, Credentials.NONE).nodes().getFirst();
 
@@ -333,7 +339,9 @@ class RedisNodeClientTest {
     @Test
     void oldCredentialsAreNotKeptInMemory() {
         try (RedisNodeClient nodes = new RedisNodeClient()) {
-            RedisNodeSet set = set(Tls.On, Optional.of(new External(List.of("localhost:1"), "login", Tls.On)));
+            RedisNodeSet set = set(
+                    Tls.On,
+                    Optional.of(new External(List.of("localhost:1"), "login", Tls.On, List.of(), null, Map.of())));
 
             WeakReference<String> replaced = useNodes(nodes, set, "a CA");
             useNodes(nodes, set, "another CA");
@@ -356,14 +364,17 @@ class RedisNodeClientTest {
     @Test
     void theReasonNamesABadSetting() {
         try (RedisNodeClient nodes = new RedisNodeClient()) {
-            RedisNodeSet nowhere = set(Tls.Off, Optional.of(new External(List.of("no port"), null, Tls.Off)));
+            RedisNodeSet nowhere = set(
+                    Tls.Off, Optional.of(new External(List.of("no port"), null, Tls.Off, List.of(), null, Map.of())));
             assertThat(nodes.inspect(nowhere, Credentials.NONE)
                             .nodes()
                             .getFirst()
                             .reason())
                     .contains("no port");
 
-            RedisNodeSet untrusted = set(Tls.On, Optional.of(new External(List.of("localhost:1"), "login", Tls.On)));
+            RedisNodeSet untrusted = set(
+                    Tls.On,
+                    Optional.of(new External(List.of("localhost:1"), "login", Tls.On, List.of(), null, Map.of())));
             Credentials login = SIDECAR;
             Node first = nodes.inspect(untrusted, login).nodes().getFirst();
             assertThat(first.reason()).contains("there is no ca.crt");
