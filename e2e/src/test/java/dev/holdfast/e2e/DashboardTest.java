@@ -115,8 +115,7 @@ class DashboardTest {
         assertThat(reference.types().keySet().stream().filter(metric -> metric.startsWith("holdfast_")))
                 .hasSizeGreaterThan(15)
                 .filteredOn(metric -> !shown.contains(metric))
-                // The dashboard shows it by its newer name.
-                .containsExactly("holdfast_node_clock_admissions_total");
+                .isEmpty();
     }
 
     private static String title(JsonNode panel) {

@@ -109,7 +109,6 @@ public final class PodConditions implements OwnPod {
     /** The conditions that the API server is known to have stored, by lock name. */
     private final Map<String, PodCondition> appliedConditionsByLock = new HashMap<>();
 
-    private final DeniedAnnotations deniedAnnotations;
     private final Set<Integer> loggedHttpErrorStatuses = new HashSet<>();
     private final CompletableFuture<Boolean> finalPatchResult = new CompletableFuture<>();
     private final PodReaders readers = new PodReaders();
@@ -156,7 +155,6 @@ public final class PodConditions implements OwnPod {
         this.environment = environment;
         this.wallClock = wallClock;
         this.createdAt = environment.now();
-        this.deniedAnnotations = new DeniedAnnotations(environment);
     }
 
     /** Creates an instance that patches the pod that this sidecar runs in. */
@@ -443,8 +441,8 @@ public final class PodConditions implements OwnPod {
         mustPatchEvenIfUnchanged = false;
         debouncedPatchAtNanos = NEVER;
         readers.onRequestSent();
-        JsonObject allowed = deniedAnnotations.withoutDenied(annotations);
-        InFlightPatch request = new InFlightPatch(changes, allowed, isStopping, patchPodStatus.apply(json, allowed));
+        InFlightPatch request =
+                new InFlightPatch(changes, annotations, isStopping, patchPodStatus.apply(json, annotations));
         inFlightPatch = request;
         request.result.thenAccept(result -> onPatchResult(request, result));
     }
@@ -471,13 +469,6 @@ public final class PodConditions implements OwnPod {
                 if (request.isFinalPatch) {
                     finalPatchResult.complete(applicationState.hasStoppedForGood());
                 }
-            }
-            case PatchResult.Failed failed
-            when deniedAnnotations.recordIfDenied(failed, request.annotations) -> {
-                log.atInfo()
-                        .addKeyValue("reason", failed.reason())
-                        .log("a policy, maybe of an older version, denies annotations; sending only the pod condition");
-                mustPatchEvenIfUnchanged = true;
             }
             case PatchResult.Failed(int status, String reason, boolean mayHaveChanged) -> {
                 failedRequestCount++;

@@ -12,7 +12,6 @@ import java.util.Optional;
  * @param isReady whether all containers are ready, regardless of readiness gates
  * @param hasCreatedContainer whether the kubelet has ever created one of the application's containers
  * @param sidecarImage the sidecar's image in the pod spec; empty if there is none
- * @param canSidecarImageResumeLeases false if an annotation marks that image as unable to resume saved leases
  * @param sidecarRestartCount how often the kubelet has restarted the sidecar
  */
 public record PodView(
@@ -21,7 +20,6 @@ public record PodView(
         boolean hasCreatedContainer,
         TerminationState terminationState,
         String sidecarImage,
-        boolean canSidecarImageResumeLeases,
         int sidecarRestartCount,
         ContainerRestarts containerRestarts,
         ContainerCreationGate creationGate) {
@@ -33,18 +31,11 @@ public record PodView(
             true,
             new TerminationState.ForceDeleted(),
             "",
-            true,
             0,
             ContainerRestarts.NONE,
             ContainerCreationGate.UNSTOPPABLE);
 
     private static final String SIDECAR_CONTAINER_NAME = "holdfast";
-
-    /**
-     * The annotation that names a sidecar image that cannot resume saved leases. The kubectl plugin tests a new image
-     * before an in-place upgrade, and sets this annotation if the image fails to resume them.
-     */
-    private static final String CANNOT_RESUME_ANNOTATION = "holdfast.dev/cannot-resume";
 
     /**
      * The minimum time that the kubelet leaves between SIGTERM and SIGKILL, even if a {@code preStop} hook has used up
@@ -109,8 +100,6 @@ public record PodView(
                 statuses.stream().anyMatch(PodView::wasCreated),
                 terminationState(pod),
                 image,
-                !image.equals(
-                        JsonFields.objectAt(pod, "metadata", "annotations").getString(CANNOT_RESUME_ANNOTATION)),
                 findSidecar(JsonFields.objectList(pod, "status", "initContainerStatuses"))
                         .getInteger("restartCount", 0),
                 ContainerRestarts.of(pod),

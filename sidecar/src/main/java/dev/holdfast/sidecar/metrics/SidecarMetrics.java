@@ -78,16 +78,13 @@ public final class SidecarMetrics {
                 "Redis nodes that must vote to acquire or keep a lock",
                 callback -> enginesByNodeSetName.forEach((set, redlock) -> callback.call(redlock.quorum(), set)),
                 "node_set");
-        // The second name is the metric's former name, which is still exported for compatibility.
-        for (String name : List.of("holdfast_node_clock_recoveries_total", "holdfast_node_clock_admissions_total")) {
-            registry.counter(
-                    name,
-                    "Redis nodes that this pod let vote while too few other Redis nodes were readable",
-                    callback -> forEachNode(
-                            (set, nodeIndex, node) -> callback.call(node.recoveredByClock(), set, nodeIndex)),
-                    "node_set",
-                    "node");
-        }
+        registry.counter(
+                "holdfast_node_clock_recoveries_total",
+                "Redis nodes that this pod let vote while too few other Redis nodes were readable",
+                callback ->
+                        forEachNode((set, nodeIndex, node) -> callback.call(node.recoveredByClock(), set, nodeIndex)),
+                "node_set",
+                "node");
     }
 
     private static double countNodesInState(List<NodeStatus> nodes, NodeStatus.State state) {

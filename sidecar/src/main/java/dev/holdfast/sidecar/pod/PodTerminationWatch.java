@@ -68,7 +68,7 @@ public final class PodTerminationWatch {
 
     /**
      * Whether the sidecar is being replaced in place: the pod is not terminating, and its spec names a new sidecar
-     * image that can resume the leases.
+     * image.
      */
     private boolean isSidecarBeingReplaced;
 
@@ -139,9 +139,7 @@ public final class PodTerminationWatch {
         haveContainersFinished = view.containersPhase() == ContainersPhase.FINISHED;
         initialSidecarImage = initialSidecarImage == null ? view.sidecarImage() : initialSidecarImage;
         hasSidecarImageChanged = !view.sidecarImage().equals(initialSidecarImage);
-        isSidecarBeingReplaced = terminationState instanceof TerminationState.NotTerminating
-                && hasSidecarImageChanged
-                && view.canSidecarImageResumeLeases();
+        isSidecarBeingReplaced = terminationState instanceof TerminationState.NotTerminating && hasSidecarImageChanged;
         Duration timeFromPreStopToKill = switch (terminationState) {
             case TerminationState.Terminating(var grace, var mayOverrun) ->
                 grace.plus(
@@ -163,8 +161,8 @@ public final class PodTerminationWatch {
     }
 
     /**
-     * Checks whether only the sidecar container is being replaced, because the pod's spec now names another image that
-     * can resume the leases. Call it after SIGTERM. The image must have changed, because the sidecar of a finished Job
+     * Checks whether only the sidecar container is being replaced, because the pod's spec now names another image.
+     * Call it after SIGTERM. The image must have changed, because the sidecar of a finished Job
      * also gets SIGTERM without its pod being deleted.
      *
      * @param hasRequestedRestart whether this process has asked the kubelet for a restart, which also counts as a replacement

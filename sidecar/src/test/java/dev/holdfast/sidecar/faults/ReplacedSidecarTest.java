@@ -180,18 +180,12 @@ class ReplacedSidecarTest {
 
     /** The pod of a finished Job is not deleted, and has the same image. */
     @ParameterizedTest
-    @ValueSource(strings = {"same image", "older image", "deleted", "unusable state"})
+    @ValueSource(strings = {"same image", "deleted", "unusable state"})
     void sidecarHandsOverIfNoProcessMayResume(String why) throws Exception {
         SidecarProcess sidecar =
                 start(Duration.ofSeconds(5), why.equals("unusable state") ? state.resolve("missing") : state);
         if (!why.equals("same image")) {
             patchImage();
-        }
-        if (why.equals("older image")) {
-            pod.resource().edit(now -> {
-                now.getMetadata().getAnnotations().put("holdfast.dev/cannot-resume", "sidecar:next");
-                return now;
-            });
         }
         if (why.equals("deleted")) {
             pod.resource().withGracePeriod(30).delete();
@@ -202,7 +196,7 @@ class ReplacedSidecarTest {
         assertThat(sidecar.log()).contains("stopped leading").doesNotContain("only the sidecar is replaced");
         assertThat(state.toFile().list())
                 .as("the room stays reserved only if another sidecar may follow")
-                .hasSize(why.endsWith(" image") ? 1 : 0);
+                .hasSize(why.equals("same image") ? 1 : 0);
         for (int slot = 0; slot < 3; slot++) {
             assertThat(cluster.server(slot).heldBy("shop-0")).isEmpty();
         }

@@ -35,8 +35,6 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.CsvSource;
 
 /** Pod conditions on a real API server, with the rights of a sidecar, over a connection that can be cut. */
 @NeedsApiServer
@@ -124,33 +122,11 @@ class PodConditionsOnApiServerTest {
         awaitCondition("True/Held/format 8, holds payments with fencing token 7");
     }
 
-    /** After {@code helm rollback}, the policy of the older version is in force again. */
+    /** After {@code helm rollback}, that policy judges the sidecars that still run today's code. */
     @Test
-    void conditionIsPatchedWhereAnOlderPolicyDeniesTheAnnotation() throws Exception {
-        try (ReleasedPolicy _ = ReleasedPolicy.apply("8c2a253", pod)) {
-            awaitPolicy();
-            conditions.start();
-            become(holds(7));
-            awaitCondition("True/Held/format 8, holds payments with fencing token 7");
-            assertThat(pod.resource().get().getMetadata().getAnnotations()).doesNotContainValue("7");
-            assertThat(conditions.failedRequestCount()).isZero();
-        }
-        long[] token = {7};
-        await().pollInterval(Duration.ofMillis(200))
-                .untilAsserted(
-                        () -> { // The API server learns of the deletion later.
-                            become(holds(++token[0]));
-                            awaitCondition("True/Held/format 8, holds payments with fencing token " + token[0]);
-                            assertThat(pod.resource().get().getMetadata().getAnnotations())
-                                    .containsEntry("fencing-token.holdfast.dev/payments", Long.toString(token[0]));
-                        });
-    }
-
-    @ParameterizedTest
-    @CsvSource({"6b8e1d52, false", "538a5c76, true", "fe749976, true", "eaf571bc, true"})
-    void releasedPolicyAcceptsTheTokenAndTheShardsThatItKnows(String version, boolean knowsShards) throws Exception {
+    void policyOfTheLastReleaseAcceptsTheTokenAndTheShards() throws Exception {
         ShardReport shards = new ShardReport(4, List.of(new ShardReport.OwnedShard(1, 9, Instant.EPOCH)));
-        try (ReleasedPolicy _ = ReleasedPolicy.apply(version, pod)) {
+        try (ReleasedPolicy _ = ReleasedPolicy.apply(pod)) {
             awaitPolicy();
             conditions.start();
             become(holds(7));
@@ -162,12 +138,12 @@ class PodConditionsOnApiServerTest {
 
             awaitCondition("True/Held/format 8, holds 1 of 4 shards of payments");
             assertThat(pod.resource().get().getMetadata().getAnnotations().get("shards.holdfast.dev/payments"))
-                    .isEqualTo(knowsShards ? shards.annotation() : null);
+                    .isEqualTo(shards.annotation());
             assertThat(conditions.failedRequestCount()).isZero();
         }
     }
 
-    /** The API server learns of a policy some moments after its creation. Each policy denies this annotation. */
+    /** The API server learns of a policy some moments after its creation. It denies this annotation. */
     private void awaitPolicy() {
         PodStatusClient status =
                 new PodStatusClient(pod.seenFrom("127.0.0.1", line.endpoint().port()), vertx);

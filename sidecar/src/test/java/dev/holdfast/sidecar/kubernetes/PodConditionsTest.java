@@ -537,52 +537,18 @@ class PodConditionsTest {
         assertThat(pod.patches).hasSize(4);
     }
 
-    /** After a rollback, an older version's policy allows conditions only. */
     @Test
-    void conditionIsSentWithoutAnnotationsThatAPolicyDenies() {
+    void deniedPatchCountsAsFailedAndIsRepeatedWhole() {
         start();
         pod.answer(PATCHED);
         become(holds(7));
         pod.answer(DENIED);
-        assertThat(pod.onlyPatch().json().getJsonObject(0).getString("status")).isEqualTo("True");
-        assertThat(pod.onlyPatch().annotations()).isEmpty();
-        pod.answer(PATCHED);
-        assertThat(conditions.failedRequestCount()).isZero();
-
-        time.advance(PodConditions.RESYNC_INTERVAL);
-        assertThat(pod.patches).as("the denied patch is not repeated").hasSize(4);
-        assertThat(pod.onlyPatch().annotations()).isEmpty();
-        pod.answer(PATCHED);
-
-        become(holds(9));
-        assertThat(pod.last()).isEqualTo(holds(9));
-    }
-
-    @Test
-    void deniedAnnotationsAreSentAgainAfterAWhile() {
-        start();
-        pod.answer(PATCHED);
-        become(holds(7));
-        pod.answer(DENIED);
-        pod.answer(PATCHED);
-
-        int leftOut = 0;
-        while (time.sinceStart().compareTo(DeniedAnnotations.DENIAL_TTL) < 0) {
-            time.advance(PodConditions.RESYNC_INTERVAL);
-            leftOut += pod.onlyPatch().annotations().isEmpty() ? 1 : 0;
-            pod.answer(PATCHED);
-        }
-
-        assertThat(leftOut).isEqualTo(19);
-        assertThat(pod.patches.getLast().conditions()).containsExactly(holds(7));
-    }
-
-    @Test
-    void missingRightsAreNotTakenForADenialOfAnnotations() {
-        start();
-        pod.answer(new PatchResult.Failed(403, "pods \"shop-0\" is forbidden: User \"shop\" cannot patch", false));
-        assertThat(pod.patches).hasSize(1);
+        assertThat(pod.patches).hasSize(2);
         assertThat(conditions.failedRequestCount()).isOne();
+
+        time.advance(Duration.ofMillis(250));
+        assertThat(pod.patches).hasSize(3);
+        assertThat(pod.last()).isEqualTo(holds(7));
     }
 
     @Test
@@ -674,15 +640,6 @@ class PodConditionsTest {
         assertThat(conditions.stop()).isNotDone();
         assertThat(pod.last()).isEqualTo(STOPPING);
         assertThat(pod.onlyPatch().annotations()).isEqualTo(new JsonObject().putNull("shards.holdfast.dev/payments"));
-    }
-
-    @Test
-    void conditionOfShardsIsSentAloneIfAPolicyDeniesTheAnnotation() {
-        condition = owns(3);
-        start();
-        pod.answer(DENIED);
-        assertThat(pod.last().message()).isEqualTo("format 8, holds 3 of 64 shards of payments");
-        assertThat(pod.onlyPatch().annotations().getMap()).isEmpty();
     }
 
     /** Allows one request at a time, and fails the test if there is a second one. */

@@ -132,15 +132,6 @@ class PodViewTest {
                 .isEqualTo(new TerminationState.ForceDeleted());
     }
 
-    @ParameterizedTest
-    @CsvSource({"old, false", "new, true"})
-    void onlyTheImageThatTheAnnotationNamesCannotResume(String image, boolean canResume) {
-        PodView view = view("{'metadata':{'annotations':{'holdfast.dev/cannot-resume':'old'}},"
-                + "'spec':{'initContainers':[{'name':'holdfast','image':'" + image + "'}]}}");
-
-        assertThat(view.canSidecarImageResumeLeases()).isEqualTo(canResume);
-    }
-
     @Test
     void sidecarIsFoundByItsName() {
         PodView view = view("{'spec':{'initContainers':[{'name':'mesh','image':'m'},{'name':'holdfast','image':'h'}]},"

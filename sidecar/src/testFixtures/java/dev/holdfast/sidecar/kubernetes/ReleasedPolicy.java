@@ -12,10 +12,8 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 
-/** The policy of a released chart that says which conditions a sidecar may change, in the namespace of one pod. */
+/** The policy of the last release's chart that says which conditions a sidecar may change, in the namespace of one pod. */
 final class ReleasedPolicy implements AutoCloseable {
-
-    private static final String NAME = "holdfast-own-condition";
 
     private final List<HasMetadata> objects;
 
@@ -24,15 +22,15 @@ final class ReleasedPolicy implements AutoCloseable {
     }
 
     /** Creates the policy. The API server learns of it some moments later. */
-    static ReleasedPolicy apply(String version, TestPod pod) throws IOException {
+    static ReleasedPolicy apply(TestPod pod) throws IOException {
         KubernetesClient admin = TestApiServer.running().client();
         List<HasMetadata> objects;
-        try (InputStream chart = Files.newInputStream(Path.of("..", "compatibility", version, "chart.yaml"))) {
-            objects = admin.load(chart).items().stream()
-                    .filter(object -> object.getMetadata().getName().equals(NAME))
-                    .toList();
+        Path folder = Path.of("../compatibility");
+        Path file = folder.resolve(Files.readString(folder.resolve("latest")).strip(), "own-condition-policy.yaml");
+        try (InputStream manifests = Files.newInputStream(file)) {
+            objects = admin.load(manifests).items();
         }
-        // Since format 1, the policy recognizes a sidecar by this right.
+        // The policy recognizes a sidecar by this right.
         admin.rbac()
                 .roles()
                 .inNamespace(pod.namespace())

@@ -66,7 +66,6 @@ final class FakePod implements OwnPod {
                 isCreated,
                 terminationState,
                 image,
-                true,
                 sidecarRestarts,
                 ContainerRestarts.NONE,
                 containerCreationGate);
