@@ -26,7 +26,7 @@ class DefaultImageTest {
     void onlyNewSetsGetTheNewDefault() throws IOException {
         try (ApiServer server = RealApiServer.startSecondServer()) {
             KubernetesClient client = server.client();
-            install(client, Released.version("538a5c76").text("chart.yaml"));
+            install(client, Released.version("538a5c76").text("redisnodesets-crd.yaml"));
             awaitDefault(client, RELEASED);
             apply(client, "old", "{nodes: 3}");
 

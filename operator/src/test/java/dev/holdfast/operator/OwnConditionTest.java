@@ -24,7 +24,6 @@ import org.junit.jupiter.api.TestInstance.Lifecycle;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
-import org.junit.jupiter.params.provider.MethodSource;
 
 /** With the chart's role and policy, a workload may only publish its own conditions and tokens. */
 @ExtendWith(RealApiServer.class)
@@ -115,12 +114,12 @@ class OwnConditionTest {
         assertThat(namespace.pods().condition("own", lock).getStatus()).isEqualTo(status);
     }
 
-    @ParameterizedTest
-    @MethodSource("dev.holdfast.operator.Released#complete")
-    void aSidecarOfAReleasedVersionReportsThatItHolds(Released version) {
+    @Test
+    void aSidecarOfTheLastReleaseReportsThatItHolds() {
         try (PodStatusWriter workload = workload("own")) {
             // The uid in a patch is a precondition, and names the pod that sent it.
-            String patch = version.text("sidecar-patch.json")
+            String patch = Released.latest()
+                    .text("sidecar-patch.json")
                     .replaceFirst(
                             "(?<=\"uid\":\")[^\"]+", pod("own").getMetadata().getUid());
             assertThat(workload.patch("own", patch).code()).isEqualTo(200);

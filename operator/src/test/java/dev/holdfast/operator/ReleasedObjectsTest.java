@@ -6,12 +6,14 @@ import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import com.fasterxml.jackson.databind.JsonNode;
 import dev.holdfast.contract.PodContract;
 import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.DistributedLockStatus.Turn;
 import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.operator.api.SecretStore;
 import dev.holdfast.operator.api.StatusPatch;
+import dev.holdfast.operator.api.UnknownValues;
 import dev.holdfast.sidecar.config.SidecarConfig;
 import io.fabric8.kubernetes.api.model.Condition;
 import io.fabric8.kubernetes.api.model.GenericKubernetesResource;
@@ -58,8 +60,48 @@ class ReleasedObjectsTest {
         namespace.delete();
     }
 
+    /** The folders of formats 5 and 6 lack the Secrets of their node sets, so no operator can adopt their objects. */
+    static Stream<Released> installations() {
+        return Stream.concat(Released.complete(), Stream.of(Released.version("c9a72772")));
+    }
+
+    /** Today's CRDs neither refuse nor prune a stored field, and today's records read the result. */
     @ParameterizedTest
-    @MethodSource("dev.holdfast.operator.Released#complete")
+    @MethodSource("dev.holdfast.operator.Released#versions")
+    void everyLockAndNodeSetOpensWhole(Released version) {
+        List<GenericKubernetesResource> resources = version.objects()
+                .map(text -> Serialization.unmarshal(text, GenericKubernetesResource.class))
+                .filter(object -> FIRST.contains(object.getKind()))
+                .toList();
+
+        assertThat(resources).isNotEmpty().allSatisfy(stored -> {
+            create(stored, Map.of());
+            String name = stored.getMetadata().getName();
+            assertContains(
+                    json(server.client().resource(stored).get().getAdditionalProperties()),
+                    json(stored.getAdditionalProperties()),
+                    name);
+            HasMetadata typed =
+                    stored.getKind().equals(RedisNodeSet.KIND) ? namespace.nodeSet(name) : namespace.lock(name);
+            assertThat(UnknownValues.describeUnknownValue(typed)).as(name).isEmpty();
+        });
+    }
+
+    private static JsonNode json(Object value) {
+        return Serialization.unmarshal(Serialization.asJson(value), JsonNode.class);
+    }
+
+    /** The actual value may have further fields, which are the defaults of later versions. */
+    private static void assertContains(JsonNode actual, JsonNode expected, String path) {
+        if (expected.isObject()) {
+            expected.forEachEntry((field, value) -> assertContains(actual.path(field), value, path + '.' + field));
+        } else {
+            assertThat((Object) actual).as(path).isEqualTo(expected);
+        }
+    }
+
+    @ParameterizedTest
+    @MethodSource("installations")
     void noSetIsNewAndPasswordsAndHoldersStay(Released version) {
         restore(version);
         Map<String, String> passwords = passwords();
@@ -70,7 +112,9 @@ class ReleasedObjectsTest {
                 awaitReconciled(set.getMetadata().getName());
             }
             for (DistributedLock lock : version.list(DistributedLock.class)) {
-                if (lock.getSpec().nodeSet() != null) {
+                if (lock.getStatus() == null) { // It has only the CRD's default status.
+                    namespace.awaitLock(lock.getMetadata().getName(), "Ready", "Ready");
+                } else if (lock.getSpec().nodeSet() != null) {
                     awaitReconciled(lock);
                 }
             }
@@ -89,7 +133,8 @@ class ReleasedObjectsTest {
         "fe749976, jobs nightly orders parts payments reports solo workers",
         "eaf571bc, jobs nightly orders parts payments reports solo tickets workers",
         "bfff8980, web",
-        "822b3278, payments reports web"
+        "822b3278, payments reports web",
+        "c9a72772, jobs orders payments"
     })
     void aSidecarReadsTheLockFilesOfAReleasedVersion(String commit, String names, @TempDir Path mounted)
             throws Exception {

@@ -43,6 +43,15 @@ class ReleasedSettingsTest {
                 .isEqualTo(stored);
     }
 
+    /** Format 7 stores a default status until the operator has seen the lock. */
+    @Test
+    void defaultStatusCountsAsNone() {
+        Released format7 = Released.version("c9a72772");
+
+        assertThat(format7.text("resources/DistributedLock.unseen.json")).contains("\"observedGeneration\": -1");
+        assertThat(format7.object(DistributedLock.class, "unseen").getStatus()).isNull();
+    }
+
     private LockFile file(String lock) {
         Secret secret = version.object(Secret.class, PodContract.lockObject(lock));
         return LockFile.ofJson(new JsonObject(SecretStore.decodedValue(secret, lock + LockFile.SUFFIX)).getMap());

@@ -38,6 +38,11 @@ public record Released(Path folder) {
         return complete().filter(version -> !version.equals(version("8c2a253")));
     }
 
+    /** The last release, which is the only one that runs beside the current code. */
+    public static Released latest() {
+        return version(text(COMPATIBILITY_FOLDER.resolve("latest")).strip());
+    }
+
     /** The version of this commit. */
     public static Released version(String commit) {
         return new Released(COMPATIBILITY_FOLDER.resolve(commit));

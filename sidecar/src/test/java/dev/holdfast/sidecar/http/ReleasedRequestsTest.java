@@ -18,11 +18,12 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Named;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
-/** Replays the calls that released versions documented. Where their answers differ, that of the later version counts. */
+/** Replays the calls that the last release documented, and expects the responses that it gave. */
 @Timeout(120)
 class ReleasedRequestsTest {
 
@@ -34,10 +35,11 @@ class ReleasedRequestsTest {
     private String lease = "";
     private long tokenOfShard0;
 
-    static List<Path> files() throws IOException {
-        try (Stream<Path> all = Files.walk(Path.of("../compatibility"))) {
-            return all.filter(file -> file.endsWith("requests.json")).toList();
-        }
+    static Stream<Named<JsonArray>> scenarios() throws IOException {
+        Path folder = Path.of("../compatibility");
+        Path file = folder.resolve(Files.readString(folder.resolve("latest")).strip(), "requests.json");
+        JsonObject scenarios = new JsonObject(Files.readString(file)).getJsonObject("scenarios");
+        return scenarios.fieldNames().stream().map(name -> Named.of(name, scenarios.getJsonArray(name)));
     }
 
     @BeforeEach
@@ -54,10 +56,9 @@ class ReleasedRequestsTest {
     }
 
     @ParameterizedTest
-    @MethodSource("files")
-    void eachCallGetsItsAnswer(Path file) throws Exception {
-        List<JsonObject> calls = new JsonObject(Files.readString(file))
-                .getJsonArray("calls").stream().map(JsonObject.class::cast).toList();
+    @MethodSource("scenarios")
+    void eachCallGetsItsAnswer(JsonArray scenario) throws Exception {
+        List<JsonObject> calls = scenario.stream().map(JsonObject.class::cast).toList();
         assertThat(calls).isNotEmpty();
         for (JsonObject call : calls) {
             replay(call, call);
@@ -73,8 +74,7 @@ class ReleasedRequestsTest {
         }
     }
 
-    private void replay(JsonObject call, JsonObject recorded) throws Exception {
-        JsonObject expected = recorded.copy().mergeIn(recorded.getJsonObject("new", new JsonObject()));
+    private void replay(JsonObject call, JsonObject expected) throws Exception {
         String path = call.getString("path").replace("LEASE", lease);
         boolean isForShards = path.startsWith(sharded.path);
         if (isForShards && tokenOfShard0 == 0) {
