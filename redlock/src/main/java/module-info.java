@@ -1,10 +1,9 @@
 /**
  * Locks and leader election on independent Redis nodes.
  *
- * <p>Earlier versions of this jar were an automatic module. For compatibility, this module keeps that name and is open
- * to reflection.
+ * <p>The module is open to reflection.
  */
-@SuppressWarnings("requires-transitive-automatic") // The former automatic module also let its users read Jedis.
+@SuppressWarnings("requires-transitive-automatic") // Programs that require this module may read Jedis too.
 open module holdfast.redlock {
     requires transitive redis.clients.jedis;
     requires static org.jspecify;

@@ -198,7 +198,7 @@ final class Claim {
      * <ul>
      *   <li>The witness's entry for that index has a smaller membership epoch, and the witness has itself been
      *       replaced.
-     *   <li>The witness has no member list, because it began to vote under an older version of Holdfast.
+     *   <li>The witness has no member list, because it began to vote before format 2 introduced that list.
      * </ul>
      */
     private boolean doesOtherVoterDisputeServer(@Nullable Voter witness, @Nullable Voter server) {

@@ -25,7 +25,7 @@ final class ClaimRegistry {
 
     /**
      * The text in a waiter's id which shows that its application is actively requesting the lock. It comes directly
-     * before the holder name, in a part of the id that older versions do not parse.
+     * before the holder name, in a part of the id that is otherwise opaque to readers.
      */
     private static final String APP_WANTS_LOCK_MARKER = ".asking@";
 

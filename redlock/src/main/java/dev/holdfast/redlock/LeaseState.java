@@ -143,7 +143,7 @@ final class LeaseState {
 
     /**
      * Returns the acknowledgements to save. If the lease expires early for the process's exit, they are backdated so
-     * that they end at that time. This avoids a new field in the file, which older versions could not read.
+     * that they end at that time. The file therefore needs no separate field for that expiry.
      */
     private List<@Nullable Acknowledgement> backdateAcknowledgementsToExpiry(@Nullable Acknowledgement[] all) {
         Tick end = earlyExpiryForProcessExit;

@@ -27,8 +27,8 @@ public record Members(List<Member> places) {
     public record Member(long turn, String generation) {
 
         /**
-         * The placeholder for a node index at which no server is recorded. Earlier versions of Holdfast kept no member
-         * list, so a server that began to vote under them has this entry.
+         * The placeholder for a node index at which no server is recorded. The data of formats 0 and 1 has no member
+         * list, so a server that has voted since then has this entry.
          */
         public static final Member UNRECORDED = new Member(0, "-");
     }

@@ -76,8 +76,7 @@ final class QueueReader {
 
     /**
      * Lists the queue, and returns the name of the first waiter whose application is requesting the lock. It uses the
-     * request that lists a {@link Roster}, because Redis stores a queue in the same way. This also works with the Lua
-     * scripts of earlier versions.
+     * request that lists a {@link Roster}, because Redis stores a queue in the same way.
      */
     private CompletableFuture<Optional<String>> scanQueueForWaiterWhoseAppWantsLock(String slotName) {
         CompletableFuture<Optional<String>> result = new CompletableFuture<>();

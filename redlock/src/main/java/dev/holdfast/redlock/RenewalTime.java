@@ -11,8 +11,8 @@ final class RenewalTime {
     private static final long TIME_UNIT_MICROS = 10_000;
 
     /**
-     * Sequence numbers from this value on encode a time. Smaller ones count requests, and sidecars up to version 0.0.5
-     * write only those.
+     * Sequence numbers from this value on encode a time. Smaller ones count requests. A record has such a number
+     * until its first renewal, and always in the data of formats up to 4.
      */
     private static final long MIN_SEQUENCE_NUMBER_THAT_ENCODES_TIME = SafetyRules.SEQUENCE_GAP_ON_RESUME / 4;
 

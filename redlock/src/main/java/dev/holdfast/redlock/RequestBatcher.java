@@ -145,8 +145,8 @@ final class RequestBatcher {
          * Schedules the lease's next renewal. The renewal may run a little early, to join another task's batch.
          *
          * <p>Early runs add up, and their total for one lease is limited to a quarter of the interval. The reason is
-         * that contenders, including those of earlier versions, may estimate the time of a holder's last renewal from
-         * the number of renewals (see {@link RenewalTime}).
+         * that contenders may estimate the time of a holder's last renewal from the number of renewals
+         * (see {@link RenewalTime}).
          *
          * <p>A renewal normally joins only a batch with the same interval, so that those leases stay due together. It
          * may join any batch if no other renewal in its last batch had the same interval.

@@ -13,21 +13,16 @@ import java.time.Duration;
  * @hidden
  */
 public enum Standing {
-    /**
-     * The waiter's application is working. This is the highest priority, and also that of waiters from older versions
-     * without priorities.
-     */
+    /** The waiter's application is working. This is the highest priority. */
     WORKS(0, 24),
-    /**
-     * The waiter's application is working, but lacks CPU or has crashed repeatedly. Older versions do not know this
-     * priority, but still order such a waiter correctly by its queue position.
-     */
+    /** The waiter's application is working, but lacks CPU or has crashed repeatedly. */
     DEGRADED(104, 1),
     /**
      * The waiter's application is running, but has never requested this lock, or its pod has never been ready.
      *
      * <p>A preference rank moves a waiter back in the queue as if it had arrived later. For this priority, one rank
-     * equals only about 80 days of waiting, because older versions leave it only a narrow range of queue positions.
+     * equals only about 80 days of waiting, because its range of queue positions is narrow. The ranges are part of
+     * the format in Redis, which sidecars of two releases share during an upgrade.
      *
      * @hidden
      */

@@ -17,9 +17,6 @@
  *    LeaseResumption, which resumes a saved lease.
  * 8. Roster lists the processes that share a lock's shards. No lease depends on it.
  * 9. Redlock is the public facade.
- *
- * Each new public name of this module needs the Javadoc tag @hidden; see docs/compatibility.md. A nested type or a
- * constant needs its own tag, even in a hidden type.
  */
 
 /**

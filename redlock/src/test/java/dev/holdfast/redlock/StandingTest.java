@@ -198,7 +198,7 @@ class StandingTest {
     @EnumSource(Standing.class)
     void holderFindsAnAskingWaiterBehindOthersIfItIsBetterThanIdle(Standing standing) {
         Candidate holder = candidate("holder", Standing.IDLE);
-        candidate("older-version", Standing.WORKS);
+        candidate("not-asking", Standing.WORKS);
         candidate("asking", standing).contender.stand(standing, Standing.LAST_PREFERENCE, true);
         nodes.advance(MOMENT);
         nodes.server(0).reachable(false);

@@ -71,7 +71,7 @@ class WaiterOrderTest {
         return IntStream.rangeClosed(0, LAST_PREFERENCE);
     }
 
-    /** Released versions compare places with the same fronts, and have the places of preference 0, except for DEGRADED and IDLE. */
+    /** The places and fronts are part of the format in Redis, because the last release shares the queue during an upgrade. */
     @Test
     void noPreferenceCrossesTheFrontOfAStandingHoweverLongTheWaiterHasWaited() {
         Random random = new Random(37);

@@ -45,7 +45,7 @@ final class FakeExternalNodes {
         return new NodeState(nodeRules, "run" + ++servers, (_, _) -> {});
     }
 
-    /** A server that votes without any record, as released versions left it. */
+    /** A server that votes without any record, as in formats 0 and 1. */
     NodeState votingServer() {
         NodeState server = emptyServer();
         server.beginGeneration("first" + servers, false);

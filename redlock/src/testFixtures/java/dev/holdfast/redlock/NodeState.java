@@ -188,7 +188,7 @@ final class NodeState {
         return ((Request.OnLock) request).inQuarantine(isSkipped ? new Reply.Done() : execute(request, now));
     }
 
-    /** A request of a released client, or to an external node. */
+    /** A request that a node in quarantine does not store, as on an external node. */
     Reply apply(Request request, long now) {
         return request instanceof Request.OnLock onLock && !rules.mayVote(isAdmitted())
                 ? new Reply.NoVote("not admitted: " + onLock.lock())

@@ -50,7 +50,7 @@ final class SimAddresses {
         return other != null && reachesOther ? other : simulation.nodes[nodeIndex];
     }
 
-    /** Half of the sets are new. The others vote already, without any record, as released versions left them. */
+    /** Half of the sets are new. The others vote already, without any record, as in formats 0 and 1. */
     void start() {
         Settings settings = simulation.settings;
         if (settings.mistake.isPresent() && !settings.wrongWallClocks && random.nextBoolean()) {

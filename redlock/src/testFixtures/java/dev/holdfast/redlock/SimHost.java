@@ -109,8 +109,8 @@ final class SimHost {
         }
     }
 
-    /** Each third process sends only what a released version does. So a crash is often an upgrade or a rollback. */
-    boolean runsReleasedVersion(int ofBoot) {
+    /** Each third process neither writes to nodes in quarantine nor admits them early. Safety must depend on neither. */
+    boolean skipsQuarantineShortcuts(int ofBoot) {
         return (simulation.settings.seed + index + ofBoot) % 3 == 0;
     }
 

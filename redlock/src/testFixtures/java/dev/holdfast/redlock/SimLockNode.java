@@ -94,7 +94,7 @@ final class SimLockNode implements LockNode {
         send(
                 request,
                 (node, sentAt) -> {
-                    Reply answer = host.runsReleasedVersion(boot) || simulation.settings.mistake.isPresent()
+                    Reply answer = host.skipsQuarantineShortcuts(boot) || simulation.settings.mistake.isPresent()
                             ? node.apply(request, sentAt)
                             : node.applyAlsoInQuarantine(request, sentAt);
                     return new Response(answer, () -> reply.accept(answer));

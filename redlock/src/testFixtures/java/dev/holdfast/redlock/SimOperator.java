@@ -81,7 +81,7 @@ final class SimOperator {
 
     /** The first two hosts are also the operator's replicas, with all the faults of hosts. Both act as its leader. */
     void runIn(SimHost host) {
-        if (settings.admitsEarly && host.index < 2 && !host.runsReleasedVersion(host.processNumber)) {
+        if (settings.admitsEarly && host.index < 2 && !host.skipsQuarantineShortcuts(host.processNumber)) {
             host.engine().admitEarly(new Replica(host));
         }
     }

@@ -247,8 +247,9 @@ final class Priority {
      * Hands the lock over to {@code waiter}, a pod whose application is requesting the lock, if this pod's application
      * has still never requested it. Then schedules the next check.
      *
-     * <p>The hand-over names that pod as the successor, because priority alone might select the wrong pod. Older
-     * sidecar versions report the highest priority even if their application has never requested the lock.
+     * <p>The hand-over names that pod as the successor, because priority alone might select the wrong pod. A waiter
+     * can have the highest priority although its application has never requested the lock, for example while it still
+     * has a lock's file without {@code idleUntil}.
      */
     private synchronized void onCheckForWaitingPodResult(Optional<String> waiter) {
         waiter.ifPresent(successor -> currentTermIfAppNeverRequestedLock()

@@ -65,8 +65,8 @@ final class PrioritySimulation {
                 new Lock("reports", lease, Duration.ofSeconds(pick(List.of(0, 2))), Optional.empty(), holders, true);
         this.sidecars = pick(List.of(
                 List.of(Sidecar.CURRENT),
-                List.of(Sidecar.CURRENT, Sidecar.RELEASED),
-                List.of(Sidecar.CURRENT, Sidecar.CURRENT, Sidecar.RELEASED, Sidecar.WHEN_HELD)));
+                List.of(Sidecar.CURRENT, Sidecar.STALE_FILE),
+                List.of(Sidecar.CURRENT, Sidecar.CURRENT, Sidecar.STALE_FILE, Sidecar.WHEN_HELD)));
         this.applications = pick(List.of(
                 List.of(Application.NEVER_ASKS, Application.WORKER),
                 List.of(Application.NEVER_ASKS, Application.ASKS_ONCE),
@@ -177,7 +177,7 @@ final class PrioritySimulation {
         return pod.sidecar == Sidecar.CURRENT && pod.application == Application.NEVER_ASKS;
     }
 
-    /** A released sidecar does not show others that its application waits. */
+    /** A sidecar with a stale file does not show others that its application waits. */
     private static boolean isWaiting(SimulatedPod pod) {
         return pod.sidecar == Sidecar.CURRENT && pod.keepsPolling();
     }

@@ -30,8 +30,8 @@ final class SimulatedPod implements WorkerHost {
 
     enum Sidecar {
         CURRENT,
-        /** It ignores {@code idleUntil} in the lock's file. */
-        RELEASED,
+        /** Its lock's file has no {@code idleUntil}, because the changed file has not reached it. */
+        STALE_FILE,
         WHEN_HELD
     }
 
@@ -64,7 +64,7 @@ final class SimulatedPod implements WorkerHost {
         StartPolicy start = StartPolicy.of(sidecar == Sidecar.WHEN_HELD ? Start.WhenHeld : Start.Always, Map.of());
         this.priority = new Priority(election, start, process, () -> {});
         this.workerCoordinator = new WorkerCoordinator(start.leaderLockKind(), this, WorkerReport.History.NONE);
-        priority.setEventThatEndsIdlePriority(Optional.of(IdleUntil.Asked).filter(_ -> sidecar != Sidecar.RELEASED));
+        priority.setEventThatEndsIdlePriority(Optional.of(IdleUntil.Asked).filter(_ -> sidecar != Sidecar.STALE_FILE));
         priority.setPriorityFromContainerState(Standing.STARTING);
         process.after(
                 ContainersPhase.MIN_UPTIME_TO_COUNT_AS_STABLE.toNanos(),

@@ -19,9 +19,8 @@ import java.util.function.BinaryOperator;
  * @param awaitedShardMask a bit mask of the shards that the pod is contending for
  * @param gracePeriodMillis how long the entry stays in Redis after the pod's membership has timed out. The pod's
  *     application may still be working then, so the entry keeps pods with a different shard count from joining
- * @param roundRobinOffset the round-robin offset of {@link Shards#spreadAfter}; {@link #NO_ROUND_ROBIN_OFFSET} if the pod has only this lock,
- *     or runs an older version
- * @param isFailing whether the pod's work is failing, see {@link Shards#reportFailing}; false for older versions
+ * @param roundRobinOffset the round-robin offset of {@link Shards#spreadAfter}; {@link #NO_ROUND_ROBIN_OFFSET} if the pod has only this lock
+ * @param isFailing whether the pod's work is failing, see {@link Shards#reportFailing}
  * @param kubernetesNodeHash a hash that identifies the pod's Kubernetes node
  */
 record RosterEntry(

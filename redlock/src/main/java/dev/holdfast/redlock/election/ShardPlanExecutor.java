@@ -160,7 +160,7 @@ final class ShardPlanExecutor {
     /**
      * Returns the planned owner of each shard after rebalancing. All pods must compute the same plan, so
      * {@link ShardPlan#rebalanceRoundRobin} is used only if every pod's roster entry has a round-robin offset. A pod
-     * that runs an older version, or has only this lock, publishes no offset.
+     * that has only this lock publishes no offset.
      */
     private static List<String> rebalancedOwners(ShardPlan plan, List<RosterEntry> members) {
         int offset =

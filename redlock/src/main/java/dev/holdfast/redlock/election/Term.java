@@ -143,8 +143,9 @@ final class Term {
     }
 
     /**
-     * The time left until the hand-over times out; negative if it has. A term that was resumed from an older sidecar
-     * lacks the hand-over's start time. In that case, the first call records {@code now} as the start.
+     * The time left until the hand-over times out; negative if it has. A resumed term lacks the hand-over's
+     * start time if its note has none, as in formats up to 3. In that case, the first call records {@code now} as the
+     * start.
      */
     synchronized Duration remainingHandOverTime(Duration timeout, Tick now) {
         if (handOverStartedAt == null) {
@@ -203,9 +204,8 @@ final class Term {
     /**
      * The state of a term that is saved with its lease, and its text format.
      *
-     * <p>New fields are appended to the text, so that older versions can still resume the term. An older parser reads
-     * unknown fields as part of the last field that it knows, and so loses only that field's value. The oldest versions
-     * lose {@code successor}, and version 0.0.5 loses {@code handOverStartedAt}.
+     * <p>New fields are appended to the text, so that the last release can still resume the term after a rollback. A
+     * parser reads unknown fields as part of the last field that it knows, and so loses only that field's value.
      *
      * @param workerId the id of the assigned worker; empty if there is none or it is unknown
      * @param shardCount the lock's shard count; 0 if the lock has no shards or the count is unknown

@@ -59,8 +59,8 @@ public final class LockBar {
 
     /**
      * The maximum number of shards of a lock. Pausing a sharded lock writes a pause marker for each possible shard. A
-     * lock without shards gets only {@link Lock#MOST_HOLDERS} markers, one per possible slot, because older versions of
-     * Holdfast remove only those when they lift a pause.
+     * lock without shards gets only {@link Lock#MOST_HOLDERS} markers, one per possible slot, because the last release
+     * removes only those when it lifts a pause, for example after a rollback.
      */
     private static final int MAX_SHARDS = Long.SIZE;
 

@@ -19,8 +19,8 @@ import org.jspecify.annotations.Nullable;
  * the IP address reused, and a client would then send its password to a stranger.
  *
  * <p>Thread-safe. Use one instance for all connections of a process, because it remembers earlier DNS responses. It is
- * passed alongside a {@link NodeSet}, because adding a component to a released record would break the record patterns
- * of applications. Without an instance, only the system's resolver is used.
+ * therefore passed alongside a {@link NodeSet}, which is only a description of the nodes. Without an instance,
+ * only the system's resolver is used.
  *
  * @hidden
  */

@@ -248,7 +248,7 @@ class RestartTest {
         assertThat(Term.SavedTerm.parse(text)).contains(savedTerm);
     }
 
-    /** Version 0.0.5 reads a time that it cannot parse as unknown, and would take any other place for the worker or the successor. */
+    /** The order of the fields is part of the note's format. */
     @Test
     void noteHasTheLastPollAfterTheBeginningOfTheHandOver() {
         String text = "term1 2026-01-02T03:04:05Z  IN_ORDER PT0S  worker=w-1 leaving= kept=1,2,3 shards=4";

@@ -51,7 +51,7 @@ class RosterEntryTest {
         assertThat(entry("a", 5, 7, MemberState.TAKES).toText()).isEqualTo("a m 5 7 64 TAKES 8000000000000000 2 20000");
     }
 
-    /** Released versions read the tenth word as an offset if it has only digits, and ignore all later words. */
+    /** Readers find each word by its position, and take the tenth as an offset only if it has only digits. */
     @Test
     void failingPodAppendsAWordAfterTheOffset() {
         RosterEntry failing = new RosterEntry(

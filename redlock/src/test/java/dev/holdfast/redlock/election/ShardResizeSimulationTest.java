@@ -54,11 +54,11 @@ class ShardResizeSimulationTest {
     }
 
     @Test
-    void olderSidecarKeepsTheOldNumberInForceWithoutAPause() {
+    void sidecarThatIgnoresChangesKeepsTheOldNumberInForceWithoutAPause() {
         ShardSimulation run = new ShardSimulation(1);
         VirtualOperator operator = start(run, 8);
-        VirtualPod older = run.running().getFirst();
-        operator.podsWithOldSidecar.add(older);
+        VirtualPod stale = run.running().getFirst();
+        operator.podsThatIgnoreChanges.add(stale);
         run.resetMeasurements();
 
         operator.desiredShards = 16;
@@ -66,23 +66,23 @@ class ShardResizeSimulationTest {
 
         assertThat(operator.shards()).isEqualTo(8);
         assertThat(run.moves()).isZero();
-        older.stop();
+        stale.stop();
         awaitNewNumber(run, operator, ofMinutes(1));
     }
 
     @Test
-    void olderSidecarThatTheOperatorMissesKeepsTheOthersOutUntilItEnds() {
+    void sidecarThatTheOperatorMissesKeepsTheOthersOutUntilItEnds() {
         ShardSimulation run = new ShardSimulation(1);
         VirtualOperator operator = start(run, 8);
-        VirtualPod older = run.running().getFirst();
-        operator.podsWithoutUpdates.add(older);
+        VirtualPod stale = run.running().getFirst();
+        operator.podsWithoutUpdates.add(stale);
 
         operator.desiredShards = 16;
         run.nodes.advance(ofMinutes(2));
 
         assertThat(operator.shards()).isEqualTo(16);
         assertThat(run.running()).map(VirtualPod::heldShardCount).containsExactly(8, 0, 0);
-        older.kill();
+        stale.kill();
         awaitNewNumber(run, operator, ofMinutes(1));
     }
 

@@ -48,7 +48,7 @@ class ExternalNodesTest {
         return RedisProcess.executables();
     }
 
-    /** A set that votes at once, and has no records, like each set of a released version. */
+    /** A set that votes at once, and has no records, like each set of formats 0 and 1. */
     private static ExternalServers voting(int nodes) throws Exception {
         ExternalServers servers = new ExternalServers(nodes, LEASE);
         NodeSetAdmin.create(servers.set(servers.set().nodes(), LEASE, false));
@@ -292,19 +292,19 @@ class ExternalNodesTest {
         await().atMost(AWAIT_TIMEOUT).until(() -> replica.command(isSynced).equals(":1"));
     }
 
-    /** A set that is not external runs the scripts and the rules of released versions. */
+    /** A process whose lock's file lacks the flag {@code external} runs the scripts and the rules of managed nodes. */
     @Test
-    void releasedProcessesShareLocksAndAdmitNodesBesideNewOnes() throws Exception {
+    void processesWithoutTheFlagExternalShareLocksAndAdmitNodesBesideOthers() throws Exception {
         try (ExternalServers servers = new ExternalServers(3, LEASE)) {
-            Redlock released = servers.client(servers.set(servers.set().nodes(), LEASE, false), "released");
-            Lease first = acquire(released);
-            awaitAllVoting(released);
+            Redlock unflagged = servers.client(servers.set(servers.set().nodes(), LEASE, false), "unflagged");
+            Lease first = acquire(unflagged);
+            awaitAllVoting(unflagged);
             Redlock current = servers.client("current");
             assertThat(current.acquire(LOCK, Duration.ZERO)).isInstanceOf(Acquisition.HeldByAnother.class);
 
             servers.server(1).restart();
             await().atMost(AWAIT_TIMEOUT)
-                    .until(() -> !servers.server(1).heldBy("released").isEmpty());
+                    .until(() -> !servers.server(1).heldBy("unflagged").isEmpty());
             assertThat(first.isHeld()).isTrue();
             first.close();
 
@@ -312,7 +312,7 @@ class ExternalNodesTest {
             await().atMost(AWAIT_TIMEOUT)
                     .until(() -> !servers.server(1).heldBy("current").isEmpty());
             assertThat(second.fencingToken()).isGreaterThan(first.fencingToken());
-            assertThat(released.acquire(LOCK, Duration.ZERO)).isInstanceOf(Acquisition.HeldByAnother.class);
+            assertThat(unflagged.acquire(LOCK, Duration.ZERO)).isInstanceOf(Acquisition.HeldByAnother.class);
         }
     }
 

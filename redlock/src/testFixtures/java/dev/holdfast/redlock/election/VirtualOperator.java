@@ -25,7 +25,7 @@ final class VirtualOperator {
     private record Configuration(int version, int shards, int next, boolean suspend) {}
 
     /** Their sidecars ignore every change. */
-    final Set<VirtualPod> podsWithOldSidecar = new HashSet<>();
+    final Set<VirtualPod> podsThatIgnoreChanges = new HashSet<>();
 
     /** They get no configuration, and the operator takes them for deleted. They may still reach the nodes. */
     final Set<VirtualPod> podsWithoutUpdates = new HashSet<>();
@@ -97,7 +97,7 @@ final class VirtualOperator {
     private void deliver() {
         Configuration now = stored;
         for (VirtualPod pod : simulation.running()) {
-            if (!podsWithOldSidecar.contains(pod)
+            if (!podsThatIgnoreChanges.contains(pod)
                     && !podsWithoutUpdates.contains(pod)
                     && simulation.nodes.random.nextBoolean()) {
                 pod.process.run(() -> {

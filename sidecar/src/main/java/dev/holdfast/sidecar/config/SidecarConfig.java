@@ -66,7 +66,7 @@ public record SidecarConfig(
         int healthPort = healthPort(environment);
         Path directory = Path.of(environment.getOrDefault(SidecarVariables.CONFIG, SidecarFiles.DIRECTORY));
         Path lockFolder = Path.of(environment.getOrDefault(SidecarVariables.LOCKS, directory + "/locks"));
-        // Default to "true": older webhooks do not set the variable, and there is no label outside Kubernetes.
+        // Default to "true": there is no label outside Kubernetes, and a pod of format 0 or 1 lacks the variable.
         boolean isDebugCopy =
                 !environment.getOrDefault(SidecarVariables.INJECT_LABEL, "true").equals("true");
         List<LockConfig> locks = isDebugCopy ? List.of() : locks(directory, lockFolder);

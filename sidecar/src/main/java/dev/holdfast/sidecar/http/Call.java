@@ -117,8 +117,8 @@ final class Call {
     }
 
     /**
-     * Whether the request comes from holdfast-run, the wrapper that runs the application as its child process. A header
-     * signals this, because older sidecars reject unknown body fields.
+     * Whether the request comes from holdfast-run, the wrapper that runs the application as its child process. The header
+     * {@code Holdfast-Supervisor} signals this.
      */
     boolean isFromHoldfastRun() {
         return isFromHoldfastRun;
@@ -139,7 +139,7 @@ final class Call {
 
     /**
      * Whether this request cancels the client's earlier acquire request. The header {@code Holdfast-Cancel} signals
-     * this. An older sidecar ignores it, and sees an acquire request that does not wait.
+     * this.
      */
     boolean cancelsEarlierAcquire() {
         return cancelsEarlierAcquire;

@@ -9,8 +9,8 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * The request headers with which a worker identifies itself. Headers are used because older sidecars reject unknown
- * query parameters and body fields.
+ * The request headers with which a worker identifies itself. Unlike query parameters and body fields, they are the
+ * same for every route.
  *
  * @param fencingTokens the fencing tokens of the terms under which the worker is still working
  */

@@ -14,8 +14,8 @@ import java.util.Optional;
  * The state that a restarted sidecar needs to resume a key. The engine saves it as text with the lease.
  *
  * <p>After an in-place upgrade or rollback, another version of the sidecar reads it. The text consists of
- * {@code name=value} fields, and a reader ignores unknown fields. Change {@link #FORMAT_VERSION} only if an older
- * sidecar must not resume the key.
+ * {@code name=value} fields, and a reader ignores unknown fields. Change {@link #FORMAT_VERSION} only if the
+ * last release must not resume the key.
  *
  * @param options the options of the original request, which a retry must match
  * @param leaseDuration the time from {@code renewedAt} to the application's deadline
@@ -36,8 +36,8 @@ record KeyResumeState(
     private static final String FORMAT_VERSION = "1";
 
     /**
-     * The format version for a key that was acquired together with others. Older sidecars reject this version, which is
-     * intended: they do not know key groups, and might resume only some of a group's keys.
+     * The format version for a key that was acquired together with others. A note of this version must name its
+     * group, so that a sidecar never resumes only some of a group's keys.
      */
     private static final String FORMAT_VERSION_WITH_GROUP = "2";
 

@@ -37,8 +37,8 @@ public final class SavedState {
     /** Opens the lease file. If no directory is configured or it is unusable, this logs why, and nothing is saved. */
     public SavedState(SidecarConfig config, Clock wallClock) {
         this.volumeDirectory = config.stateDirectory();
-        // Use shared memory only if there is no volume. Older sidecar images read only the volume, and must find the
-        // leases there after an in-place rollback.
+        // Use shared memory only if there is no volume. A pod of format 2 has the volume, and the previous sidecar
+        // process of that pod has saved its leases there.
         this.sharedMemoryFiles = config.sharedMemoryDirectory()
                 .filter(_ -> volumeDirectory.isEmpty())
                 .map(directory -> new SharedMemoryFiles(directory, config.podUid()));

@@ -32,8 +32,7 @@ public final class WorkerHistoryStore {
 
     /**
      * The suffix that marks, in the history file, a lock whose workers were all {@code holdfast-run --once}. Such a
-     * lock has two lines: its name, and its name with this suffix. Sidecar version 0.0.5 does not know the suffix, and
-     * harmlessly reads the second line as the name of another lock.
+     * lock has two lines: its name, and its name with this suffix.
      */
     private static final String RUN_ONCE_LINE_SUFFIX = " once";
 

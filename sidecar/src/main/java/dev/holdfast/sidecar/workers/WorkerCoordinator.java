@@ -459,8 +459,8 @@ public class WorkerCoordinator {
     public boolean resign(String id, Optional<ActiveTerm> term) {
         syncAssignments();
         getOrCreateWorker(id).wantsNewTerm |= policy.assumesResigningWorkerWantsNewTerm();
-        // Check the worker id, not just the fencing token. Older sidecar versions gave the token to all workers of the
-        // pod.
+        // Check the worker id, not just the fencing token. Another process of the pod can know the token too, for
+        // example from a request without a worker id.
         Optional<TermAssignment> own = term.map(assignmentByTerm::get).filter(assignment -> assignment.belongsTo(id));
         own.ifPresent(assignment -> assignment.phase = Phase.ENDED);
         update();

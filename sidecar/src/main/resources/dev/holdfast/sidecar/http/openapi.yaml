@@ -94,8 +94,6 @@ tags:
       1. Open `/events` of the process instead of `/events` of each lock, and open it again if the sidecar closes it.
       2. Collect the polls that become due within a few milliseconds, and send them in one request. Send only one such request at a time. Include a poll for a worker only when that worker has requested one.
       3. When a worker has finished its work and exits, send an entry with `"ended":true` for that worker. Close the connection only after the work of all workers has stopped.
-
-      Sidecars of 0.0.5 and older respond to these calls with 404. Each worker must then use the calls of its own lock.
   - name: keys
     description: |
       These calls acquire the keys of a lock of mode Mutex. Each key has one holder at a time. Start with [the guide](plain-http.md). It uses
@@ -183,7 +181,7 @@ paths:
       summary: The state of a lock, without counting as a poll
       description: |
         Use this call for status pages and health checks. Unlike a poll, it does not make the pod acquire shards, does not delay a hand-over, and does not show the sidecar that the application
-        is running. It grants no validity, so each `validForMs` is 0. Do not guard work with it. Sidecars of 0.0.5 and older respond with 404.
+        is running. It grants no validity, so each `validForMs` is 0. Do not guard work with it.
       responses:
         "200":
           description: The state at the instant of the response.
@@ -205,7 +203,7 @@ paths:
       summary: Whether another pod could take over
       description: |
         A leader that cannot do its work can use this call to decide whether resigning would help. The sidecar queries the Redis nodes for waiting pods.
-        Only for mode Leader. Sidecars of 0.0.6 and older respond with 404.
+        Only for mode Leader.
       responses:
         "200":
           description: The state at the instant of the response.
@@ -739,7 +737,6 @@ paths:
       summary: Release the key, with POST
       description: |
         This call does the same as `DELETE /v1/leases/{leaseId}`, for HTTP clients that send only GET and POST, such as BusyBox's `wget`.
-        Sidecars of 0.0.7 and older respond with 404.
       parameters:
         - name: keepFor
           in: query
@@ -1188,12 +1185,12 @@ components:
           type: integer
           format: int64
           minimum: 1
-          description: Only in the response to a worker's poll. The lock's `leaseDuration`. Sidecars of 0.0.6 and older leave it out.
+          description: Only in the response to a worker's poll. The lock's `leaseDuration`.
         handOverTimeoutMs:
           type: integer
           format: int64
           minimum: 1
-          description: Only in the response to a worker's poll. How long a hand-over waits for work that is still stopping. Sidecars of 0.0.6 and older leave it out, and wait for 30 s.
+          description: Only in the response to a worker's poll. How long a hand-over waits for work that is still stopping.
         unhealthy:
           type: string
           description: Only for `holdfast-run`. A message that is present if the supervised program has failed the `appHealth` check, or has not passed it yet.
@@ -1282,12 +1279,12 @@ components:
           type: integer
           format: int64
           minimum: 1
-          description: Only in the response to a worker's poll. The lock's `leaseDuration`. Sidecars of 0.0.7 and older leave it out.
+          description: Only in the response to a worker's poll. The lock's `leaseDuration`.
         handOverTimeoutMs:
           type: integer
           format: int64
           minimum: 1
-          description: Only in the response to a worker's poll. The lock's `shardHandOverTimeout`. Sidecars of 0.0.7 and older leave it out, and wait for 30 s.
+          description: Only in the response to a worker's poll. The lock's `shardHandOverTimeout`.
     Shard:
       type: object
       additionalProperties: true
@@ -1387,7 +1384,7 @@ components:
         maxHoldMs:
           type: integer
           format: int64
-          description: The lock's `maxHold`. Absent if the lock has none. Sidecars of 0.0.7 and older leave it out.
+          description: The lock's `maxHold`. Absent if the lock has none.
     AcquiredKeys:
       type: object
       additionalProperties: true
@@ -1523,7 +1520,7 @@ components:
         maxHoldMs:
           type: integer
           format: int64
-          description: The lock's `maxHold`. Absent if the lock has none. Sidecars of 0.0.7 and older leave it out.
+          description: The lock's `maxHold`. Absent if the lock has none.
     Ending:
       type: string
       enum: [released, expired, lost, max-hold, fewer-holders, abandoned, stopped, restarted]

@@ -262,7 +262,7 @@ class ResumeTest {
         }
     }
 
-    /** Pods of older webhooks have a volume. Older images read only that, so it counts even if both are set. */
+    /** A pod of format 2 has its saved leases on a volume, so the volume counts even if both are set. */
     @Test
     void podWithAVolumeResumesFromIt(@TempDir Path volume) throws Exception {
         SidecarProcess sidecar = start(LEASE, Map.of("HOLDFAST_STATE", volume.toString()));

@@ -89,7 +89,7 @@ class KeyResumeStateTest {
     }
 
     @Test
-    void keyOfAGroupHasAVersionThatReleasedSidecarsRefuse() {
+    void keyOfAGroupHasItsOwnVersion() {
         String text = VERSION_1.replace("version=1", "version=2") + " group=g groupSize=3";
 
         assertThat(KeyResumeState.parse(text).group()).hasValue(new KeyResumeState.GroupRef("g", 3));
