@@ -48,10 +48,11 @@ sidecar:
   imagePullSecrets: []
   logLevel: INFO
   resume: true
-  waitContainer: auto
+  waitContainer: true
+  compatibleImages: []
   resources:
     requests:
-      cpu: ""
+      cpu: auto
       memory: 48Mi
     limits:
       memory: 160Mi

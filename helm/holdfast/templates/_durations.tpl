@@ -1,4 +1,4 @@
-{{/* Validates an optional duration in Go notation, and normalizes it in place. Prometheus and older operators accept
+{{/* Validates an optional duration in Go notation, and normalizes it in place. Prometheus accepts
 only whole numbers with units in descending order. Arguments: the section's path, the section, the key, the minimum, the
 maximum, and examples for the error message. */}}
 {{- define "holdfast.duration" -}}

@@ -44,28 +44,6 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" }}
 {{- end -}}
 {{- end -}}
 
-{{/* Resolves sidecar.waitContainer to true or false. By default it is true only if the sidecar and operator images have
-the same tag, or are both pinned by digest, because a separately pinned sidecar image may be too old for the wait
-container. */}}
-{{- define "holdfast.waitContainer" -}}
-{{- $sidecar := include "holdfast.image" (list .Values.sidecar.image .Chart) -}}
-{{- $operator := include "holdfast.image" (list .Values.operator.image .Chart) -}}
-{{- $sidecarTag := include "holdfast.tagOf" $sidecar -}}
-{{- $operatorTag := include "holdfast.tagOf" $operator -}}
-{{- if kindIs "bool" .Values.sidecar.waitContainer -}}
-{{ .Values.sidecar.waitContainer }}
-{{- else if and $sidecarTag $operatorTag -}}
-{{ eq $sidecarTag $operatorTag }}
-{{- else -}}
-{{ and (contains "@" $sidecar) (contains "@" $operator) }}
-{{- end -}}
-{{- end -}}
-
-{{/* Extracts the tag from an image reference. Empty if the reference has only a digest. */}}
-{{- define "holdfast.tagOf" -}}
-{{ splitList "@" . | first | regexFind ":[^:/]+$" | trimPrefix ":" }}
-{{- end -}}
-
 {{/* The spec of a namespace's dedicated node set, as JSON. It is clusterNodeSet without pods and resources, which are
 sized for the whole cluster, and without imagePullSecrets, which exist only in the release's namespace. */}}
 {{- define "holdfast.ownNodeSet" -}}

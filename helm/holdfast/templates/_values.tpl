@@ -25,19 +25,17 @@ Every template that reads a value includes this first. */}}
 {{- end -}}
 {{- end -}}
 
-{{/* Sets .AutoCpu from the sidecar's CPU request. An automatic request is replaced by its minimum, which an older
-operator uses as a fixed request. */}}
+{{/* Sets .AutoCpu from the sidecar's CPU request. An automatic request is replaced by its minimum. */}}
 {{- define "holdfast.completeSidecarCpu" -}}
 {{- $requests := (.Values.sidecar.resources).requests | default dict -}}
-{{- $modes := dict "" "UNLESS_UPGRADED" "auto" "ALWAYS" -}}
-{{- $_ := set . "AutoCpu" (get $modes (dig "cpu" "none" $requests | toString | lower) | default "NEVER") -}}
-{{- if ne .AutoCpu "NEVER" -}}
+{{- $_ := set . "AutoCpu" (has (dig "cpu" "none" $requests | toString | lower) (list "" "auto")) -}}
+{{- if .AutoCpu -}}
 {{- $_ = set $requests "cpu" "10m" -}}
 {{- end -}}
 {{- end -}}
 
 {{/* Rejects a sidecar memory limit below what an idle sidecar uses. The webhook requires 96Mi in an annotation
-(ComputeResource.MEMORY), but released charts accepted less, which is enough for a few locks. A limit in between
+(ComputeResource.MEMORY), but stored values may have less, which is enough for a few locks. A limit in between
 therefore only sets .HasLowSidecarMemory, which causes a warning in NOTES.txt. A limit of 0 means no limit to the
 kubelet. */}}
 {{- define "holdfast.checkSidecarMemory" -}}
@@ -102,8 +100,8 @@ Arguments: the value's path and the Secrets. */}}
 {{- toJson $secrets -}}
 {{- end -}}
 
-{{/* Validates a node set section, and normalizes it in place to a form that every version of the RedisNodeSet CRD
-accepts. Arguments: the section's name and the section. */}}
+{{/* Validates a node set section, and normalizes it in place to the form of a RedisNodeSet's spec. Arguments: the section's
+name and the section. */}}
 {{- define "holdfast.completeNodeSet" -}}
 {{- $name := index . 0 -}}
 {{- $set := index . 1 -}}
@@ -114,20 +112,11 @@ accepts. Arguments: the section's name and the section. */}}
 {{- end -}}
 {{- end -}}
 {{- end -}}
-{{- /* Omit newer fields that have their default value, because an older operator or CRD does not know them. */ -}}
-{{- range $key := list "podLabels" "podAnnotations" -}}
-{{- if not (get $set $key) -}}
-{{- $_ := unset $set $key -}}
-{{- end -}}
-{{- end -}}
-{{- if $set.podDisruptionBudget -}}
-{{- $_ := unset $set "podDisruptionBudget" -}}
-{{- end -}}
 {{- /* YAML parses unquoted On and Off as true and false. */ -}}
 {{- if hasKey $set "tls" -}}
 {{- $tls := toString $set.tls -}}
 {{- include "holdfast.check" (list (print $name ".tls") $tls "(?i)enabled|on|true|disabled|off|false" "write Enabled or Disabled") -}}
-{{- $_ := set $set "tls" (has (lower $tls) (list "enabled" "on" "true") | ternary "On" "Off") -}}
+{{- $_ := set $set "tls" (has (lower $tls) (list "enabled" "on" "true") | ternary "Enabled" "Disabled") -}}
 {{- end -}}
 {{- with $set.imagePullSecrets -}}
 {{- $_ := set $set "imagePullSecrets" (include "holdfast.pullSecrets" (list (print $name ".imagePullSecrets") .) | fromJsonArray) -}}

@@ -9,8 +9,10 @@ metadata:
     {{- include "holdfast.labelsBeside" (list . $component) | nindent 4 }}
     app.kubernetes.io/component: operator
   annotations:
-    {{- /* Tells the admission policy holdfast-rollback that this operator version can pause and resume locks of mode
-    Shards. */}}
+    {{- /* The format of this version, for the checks of later upgrades; see compatibility/FORMATS.md. */}}
+    holdfast-format: "8"
+    {{- /* Without this annotation and the variable HOLDFAST_OWN_NODE_SET, the last release's policy holdfast-rollback
+    refuses an upgrade while a lock is paused or a node set is shared. */}}
     pauses-shards: "true"
 spec:
   replicas: {{ .Values.operator.replicas }}
@@ -115,11 +117,11 @@ spec:
             - name: HOLDFAST_SIDECAR_RESUME
               value: {{ .Values.sidecar.resume | quote }}
             - name: HOLDFAST_WAIT_CONTAINER
-              value: {{ include "holdfast.waitContainer" . | quote }}
+              value: {{ ne (toString .Values.sidecar.waitContainer) "false" | quote }}
             - name: HOLDFAST_SIDECAR_RESOURCES
               value: {{ .Values.sidecar.resources | default dict | toJson | quote }}
             - name: HOLDFAST_SIDECAR_AUTO_CPU
-              value: {{ .AutoCpu }}
+              value: {{ .AutoCpu | quote }}
             {{- if .Values.clusterNodeSet.enabled }}
             - name: HOLDFAST_CLUSTER_NODE_SET
               value: {{ include "holdfast.clusterNodeSet" . | include "holdfast.jsonVariable" }}

@@ -2,7 +2,6 @@
 {{- if .Values.policies.injected.enabled }}
 {{- /* Policies for the locks and the dedicated node set of a namespace with the label holdfast.dev/nodes: own. */}}
 {{- $policies := dict
-  "holdfast-lock-bound" "Deny"
   "holdfast-lock-label" "Deny"
   "holdfast-lock-warnings" "Warn"
   "holdfast-own-nodes-in-use" "Deny" }}
@@ -15,30 +14,7 @@ metadata:
   labels:
     {{- include "holdfast.labels" $ | nindent 4 }}
 spec:
-  {{- if eq $name "holdfast-lock-bound" }}
-  # During an upgrade, a replica of an older version may serve the webhook, and admit the lock without setting nodeSet. This
-  # policy catches that.
-  failurePolicy: Fail
-  matchConstraints:
-    matchPolicy: Equivalent
-    objectSelector: {}
-    resourceRules:
-      - apiGroups: [holdfast.dev]
-        apiVersions: [v1alpha1]
-        operations: [CREATE]
-        resources: [distributedlocks]
-        scope: "*"
-    namespaceSelector:
-      matchLabels:
-        holdfast.dev/nodes: own
-      {{- include "holdfast.webhook.namespaces" $ | nindent 6 }}
-  validations:
-    - expression: object.?spec.?nodeSet.hasValue() || object.metadata.?labels[?'holdfast.dev/nodes'].orValue('') == 'cluster'
-      message: >-
-        this namespace has the label holdfast.dev/nodes=own, but the operator gave the lock no Redis nodes; apply the lock again when
-        the upgrade of Holdfast is complete (kubectl -n {{ $.Release.Namespace }} rollout status deployment/holdfast-operator)
-      reason: Forbidden
-  {{- else if eq $name "holdfast-lock-label" }}
+  {{- if eq $name "holdfast-lock-label" }}
   # The operator creates a node set for a lock with this label. The permission to write locks must not be enough to create a
   # node set.
   failurePolicy: Fail

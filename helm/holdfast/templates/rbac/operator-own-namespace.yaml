@@ -22,17 +22,6 @@ rules:
     resourceNames: [cluster]
     verbs: [patch]
   {{- end }}
-  {{- if and .Values.watchNamespaces (not .Values.clusterNodeSet.enabled) .Values.policies.injected.enabled }}
-  # For the policy holdfast-rollback. Needed only if the operator's main role does not grant these permissions in this
-  # namespace.
-  - apiGroups: [""]
-    resources: [secrets]
-    verbs: [create]
-  - apiGroups: [""]
-    resources: [secrets]
-    resourceNames: [holdfast-rollback]
-    verbs: [get, update]
-  {{- end }}
   {{- if eq .Values.webhook.certificate.source "Operator" }}
   # The webhook's certificate with its CA. RBAC cannot limit the creation to a name.
   - apiGroups: [""]

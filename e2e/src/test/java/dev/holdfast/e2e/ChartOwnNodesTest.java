@@ -29,8 +29,9 @@ class ChartOwnNodesTest {
                 .filteredOn(variable -> variable.at("/name").asText().equals("HOLDFAST_OWN_NODE_SET"))
                 .map(variable -> Kube.json(variable.at("/value").asText()))
                 .containsExactly(Kube.json("""
-                        {"nodes": 3, "image": "registry.example/valkey:8", "tls": "On", "maxLeaseDuration": "15s",
-                         "storage": {"size": "1Gi"}, "scheduling": {"spread": "Required"}}"""));
+                        {"nodes": 3, "image": "registry.example/valkey:8", "tls": "Enabled", "maxLeaseDuration": "15s",
+                         "storage": {"size": "1Gi"}, "scheduling": {"spread": "Required"},
+                         "podLabels": {}, "podAnnotations": {}, "podDisruptionBudget": true}"""));
     }
 
     /** The operator and cert-manager write their CA into every entry. */

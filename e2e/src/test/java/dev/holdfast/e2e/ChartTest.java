@@ -221,7 +221,8 @@ class ChartTest {
                         + "\"limits\":{\"cpu\":\"200m\",\"memory\":\"160Mi\"}}"));
         assertThat(Kube.json(environment(container, "HOLDFAST_CLUSTER_NODE_SET")))
                 .isEqualTo(Kube.json("{\"nodes\":3,\"pods\":1000,\"image\":\"registry.example/valkey:8\","
-                        + "\"imagePullSecrets\":[{\"name\":\"registry\"}]}"));
+                        + "\"imagePullSecrets\":[{\"name\":\"registry\"}],"
+                        + "\"podLabels\":{},\"podAnnotations\":{},\"podDisruptionBudget\":true}"));
     }
 
     /** The value is absent after {@code helm upgrade --reuse-values} from an older chart. */
@@ -248,7 +249,7 @@ class ChartTest {
 
     /** After {@code helm upgrade --reuse-values} from an older chart, the value is 10m. */
     @ParameterizedTest
-    @CsvSource({"'', UNLESS_UPGRADED, 10m", "auto, ALWAYS, 10m", "10m, NEVER, 10m", "0, NEVER, 0", "null, NEVER, ''"})
+    @CsvSource({"'', true, 10m", "auto, true, 10m", "10m, false, 10m", "0, false, 0", "null, false, ''"})
     void anAmountOfCpuForSidecarsSwitchesTheAutomaticRequestOff(String value, String autoCpu, String request) {
         JsonNode container = RenderedChart.chart("sidecar.resources.requests.cpu", value)
                 .manifest("Deployment", "holdfast-operator")

@@ -108,10 +108,9 @@ class ChartValuesTest {
                 .isEqualTo(Kube.json("[{\"name\":\"registry\"}]"));
         assertThat(variable(chart, "HOLDFAST_LOG_LEVEL")).isEqualTo("debug, io.vertx=warn");
         assertThat(variable(chart, "HOLDFAST_SECRET_PROPAGATION_TIMEOUT")).isEqualTo("1h0m0s");
-        // After a rollback, the API server would take 1m for a change of 60s.
         assertThat(Kube.json(variable(chart, "HOLDFAST_CLUSTER_NODE_SET"))).isEqualTo(Kube.json("""
-                {"nodes": 3, "pods": 1000, "tls": "On", "imagePullSecrets": [{"name": "registry"}],
-                 "maxLeaseDuration": "60s"}"""));
+                {"nodes": 3, "pods": 1000, "tls": "Enabled", "imagePullSecrets": [{"name": "registry"}],
+                 "maxLeaseDuration": "60s", "podLabels": {}, "podAnnotations": {}, "podDisruptionBudget": true}"""));
         assertThat(chart.manifest("Certificate", "holdfast-webhook")
                         .at("/spec/duration")
                         .asText())
@@ -120,21 +119,13 @@ class ChartValuesTest {
 
     @ParameterizedTest
     @CsvSource(delimiter = '|', textBlock = """
-            {}                                                             | true
-            {operator: {image: {tag: "2"}}, sidecar: {image: {tag: "2"}}}  | true
-            {sidecar: {image: {tag: 0.0.4}}}                               | false
-            {sidecar: {image: {tag: other}, waitContainer: true}}          | true
-            {sidecar: {waitContainer: false}}                              | false
-            {sidecar: {image: {digest: SUM}}}                              | false
-            {operator: {image: {digest: SUM}}, sidecar: {image: {digest: SUM}}} | true
-            {operator: {image: {tag: PINNED}}, sidecar: {image: {tag: "2"}}}    | true
-            {operator: {image: {tag: PINNED}}, sidecar: {image: {digest: SUM}}} | true
-            {operator: {image: {tag: PINNED}}, sidecar: {image: {tag: OLDER}}}  | false
-            {sidecar: {image: {repository: "registry:5000/sidecar"}}}           | true
-            {operator: {image: {repository: "r:5000/o"}}, sidecar: {image: {repository: "r:5000/s", digest: SUM}}} | false
+            {}                                | true
+            {sidecar: {image: {tag: other}}}  | true
+            {sidecar: {image: {tag: other}, waitContainer: auto}} | true
+            {sidecar: {waitContainer: false}} | false
             """)
-    void aSidecarThatIsPinnedApartGetsNoWaitContainer(String values, String expected) throws IOException {
-        RenderedChart chart = chart(withDigests(values));
+    void waitContainerIsOnUnlessItIsSwitchedOff(String values, String expected) throws IOException {
+        RenderedChart chart = chart(values);
 
         assertThat(variable(chart, "HOLDFAST_WAIT_CONTAINER")).isEqualTo(expected);
     }
@@ -142,7 +133,7 @@ class ChartValuesTest {
     private static String withDigests(String values) {
         return values.replace("SUM", '"' + DIGEST + '"')
                 .replace("PINNED", "\"2@" + DIGEST + '"')
-                .replace("OLDER", "\"0.0.4@sha256:" + "b".repeat(64) + '"');
+                .replace("OTHER", "\"1@sha256:" + "b".repeat(64) + '"');
     }
 
     /** Renovate writes the digest into the tag. */
@@ -154,7 +145,7 @@ class ChartValuesTest {
         assertThat(pod(chart).at("/containers/0/image").asText())
                 .isEqualTo("ghcr.io/holdfast-dev/operator:2@" + DIGEST);
         assertThat(variable(chart, "HOLDFAST_SIDECAR_IMAGE")).isEqualTo("ghcr.io/holdfast-dev/sidecar:2@" + DIGEST);
-        assertThatThrownBy(() -> chart(withDigests("sidecar: {image: {tag: OLDER, digest: SUM}}")))
+        assertThatThrownBy(() -> chart(withDigests("sidecar: {image: {tag: OTHER, digest: SUM}}")))
                 .hasMessageContaining("have different digests");
     }
 

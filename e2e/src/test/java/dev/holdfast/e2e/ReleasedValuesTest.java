@@ -75,8 +75,8 @@ class ReleasedValuesTest {
     }
 
     @ParameterizedTest
-    @CsvSource({"Enabled, On", "On, On", "Disabled, Off", "Off, Off"})
-    void operatorGetsTheWordForTlsThatEveryVersionReads(String written, String passed) {
+    @CsvSource({"Enabled, Enabled", "On, Enabled", "Disabled, Disabled", "Off, Disabled"})
+    void bothSpellingsOfTlsMeanTheSame(String written, String passed) {
         assertThat(RenderedChart.chart("clusterNodeSet.tls", written)
                         .manifest("Deployment", "holdfast-operator")
                         .findValuesAsText("value"))

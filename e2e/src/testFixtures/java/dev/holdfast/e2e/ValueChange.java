@@ -14,7 +14,7 @@ import java.util.function.Function;
  */
 record ValueChange(String name, String yaml, Function<RunningChart, List<String>> observation, String expected) {
 
-    /** A value that the chart accepts only for the sake of other charts or of older versions. */
+    /** A value that changes nothing in a running installation, such as one that is meant for another chart. */
     static ValueChange ignored(String name, String yaml) {
         return new ValueChange(name, yaml, _ -> List.of(), "");
     }

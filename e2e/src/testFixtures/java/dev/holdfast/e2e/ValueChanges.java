@@ -116,6 +116,8 @@ final class ValueChanges {
                 row("sidecar.image.tag", "other", image, ":other"),
                 row("sidecar.image.pullPolicy", "Never", newPod(SIDECAR_POINTER + "/imagePullPolicy"), "Never"),
                 row("sidecar.imagePullSecrets", "[for-sidecar]", newPod("/spec/imagePullSecrets"), "for-sidecar"),
+                // Only an upgrade from another version reads it; see OlderVersionsTest.
+                ignored("sidecar.compatibleImages", "[registry.invalid/sidecar:other]"),
                 row("sidecar.logLevel", "ERROR", newPod(SIDECAR_POINTER + "/env"), "ERROR"),
                 row("sidecar.resume", "false", without("HOLDFAST_SHARED_MEMORY", newPod(SIDECAR_POINTER)), "lacks"),
                 row("sidecar.resources.requests", "{cpu: 33m}", newPod(SIDECAR_POINTER + "/resources"), "33m"),
@@ -185,8 +187,11 @@ final class ValueChanges {
                 row("operator.replicas", "1", RunningChart::operatorReplicas, "1 ready"),
                 row("operator.secretPropagationTimeout", "2s", RunningChart::passwordChange, "complete"),
                 row("sidecar.image.digest", DIGEST, newPod(SIDECAR_POINTER + "/image"), "sidecar@" + DIGEST),
-                // With auto, the other tag of the sidecar has removed this container.
-                row("sidecar.waitContainer", "true", newPod("/spec/initContainers"), "holdfast-wait"),
+                row(
+                        "sidecar.waitContainer",
+                        "false",
+                        without("holdfast-wait", newPod("/spec/initContainers")),
+                        "lacks"),
                 row("webhook.failurePolicy", "Fail", webhooks("/failurePolicy"), "Fail"),
                 row("policies.injected.enabled", "false", RunningChart::podWithoutLabel, "created"),
                 // 28 MiB, and one for ten pods.

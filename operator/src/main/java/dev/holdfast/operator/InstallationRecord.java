@@ -1,20 +1,24 @@
 package dev.holdfast.operator;
 
+import io.fabric8.kubernetes.api.model.ObjectMeta;
+import io.fabric8.kubernetes.api.model.Pod;
 import io.fabric8.kubernetes.api.model.coordination.v1.Lease;
 import io.fabric8.kubernetes.api.model.coordination.v1.LeaseBuilder;
 import io.fabric8.kubernetes.client.KubernetesClient;
 import io.fabric8.kubernetes.client.KubernetesClientException;
 import java.net.HttpURLConnection;
+import java.util.Optional;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Records whether this installation was upgraded, which means that an old operator version (compatibility format 3 or
- * older) has run in this namespace. The chart cannot tell, because Argo CD renders every upgrade as a fresh
+ * Records whether this installation began with an operator of format 3 or older, and keeps this operator from starting
+ * beside that version's sidecars. The chart can do neither under Argo CD, which renders every upgrade as a fresh
  * installation.
  *
- * <p>Each of those older operators has left its leader election Lease behind. So the first newer operator checks for
- * that Lease before it campaigns, and stores the result. The record is a Lease too, because the operator already has
- * the RBAC permissions for that kind. Thread-safe.
+ * <p>Each of those operators has left its leader election Lease behind, and each later one creates this record before it
+ * campaigns. The record is a Lease too, because the operator already has the RBAC permissions for that kind.
+ * Thread-safe.
  */
 final class InstallationRecord {
     private static final String RECORD_LEASE_NAME = "holdfast-installation";
@@ -22,7 +26,7 @@ final class InstallationRecord {
 
     private final KubernetesClient client;
     private final String namespace;
-    private volatile @Nullable Boolean wasUpgradedFromOldVersion;
+    private volatile @Nullable Lease record;
 
     InstallationRecord(KubernetesClient client, String namespace) {
         this.client = client;
@@ -30,44 +34,64 @@ final class InstallationRecord {
     }
 
     /**
-     * Whether the installation was upgraded from compatibility format 3 or older. Such an installation keeps the older
-     * default settings. Returns true until {@link #loadOrCreateOnce} succeeds, because those defaults are the conservative choice.
+     * Whether the installation was upgraded from format 3 or older. Its administrator has never agreed to trust wall
+     * clocks. Returns true while there is no record, because that is the safe choice.
      */
     boolean wasUpgradedFromOldVersion() {
-        return !Boolean.FALSE.equals(wasUpgradedFromOldVersion);
+        Lease known = record;
+        return known == null
+                || !"false".equals(known.getMetadata().getAnnotations().get(UPGRADED_ANNOTATION));
     }
 
     /**
-     * Reads the installation record, or creates it if there is none. Call it each time before this replica joins the
-     * leader election.
+     * Reads the record, or creates it in a new installation. Call it each time before this replica joins the leader
+     * election.
      *
-     * @return true if this call loaded the record, false if an earlier call already had
      * @throws KubernetesClientException if a request fails
      */
-    boolean loadOrCreateOnce() {
-        if (wasUpgradedFromOldVersion != null) {
-            return false;
+    void load() {
+        if (record == null) {
+            // In this order. Another replica may create the record and then the election Lease between the two reads.
+            boolean hasElectionLease = findLease(LeaderElection.LEASE_NAME) != null;
+            record = hasElectionLease ? findLease(RECORD_LEASE_NAME) : create(false);
         }
-        Lease found = findLease(RECORD_LEASE_NAME);
-        Lease record = found == null ? create(findLease(LeaderElection.LEASE_NAME) != null) : found;
-        wasUpgradedFromOldVersion =
-                !"false".equals(record.getMetadata().getAnnotations().get(UPGRADED_ANNOTATION));
-        return true;
     }
 
-    private Lease create(boolean hasElectionLease) {
+    /**
+     * Records an upgrade from format 3 or older, unless a pod may still run a sidecar of that version. Call it after
+     * {@link #load}, and join the leader election only if the result is empty.
+     *
+     * @param findPod returns such a pod. It is called only if the last operator seems to be that old
+     * @return a message that explains why this operator must not start yet, and what to do
+     * @throws KubernetesClientException if a request fails
+     */
+    Optional<String> recordUpgradeUnlessInUse(Supplier<Optional<Pod>> findPod) {
+        load();
+        if (record != null) {
+            return Optional.empty();
+        }
+        Optional<ObjectMeta> pod = findPod.get().map(Pod::getMetadata);
+        if (pod.isEmpty()) {
+            record = create(true);
+        }
+        return pod.map(it -> "the Lease " + RECORD_LEASE_NAME
+                + " is missing, so the installed Holdfast is older than the"
+                + " last release, and pod " + it.getNamespace() + '/' + it.getName() + " uses it; first upgrade to"
+                + " c9a72772 and restart your pods, or stop all pods that use locks; see compatibility/UPGRADING.md");
+    }
+
+    private Lease create(boolean isUpgraded) {
         try {
             return client.resource(new LeaseBuilder()
                             .withNewMetadata()
                             .withNamespace(namespace)
                             .withName(RECORD_LEASE_NAME)
-                            .addToAnnotations(UPGRADED_ANNOTATION, Boolean.toString(hasElectionLease))
+                            .addToAnnotations(UPGRADED_ANNOTATION, Boolean.toString(isUpgraded))
                             .endMetadata()
                             .build())
                     .create();
         } catch (KubernetesClientException e) {
-            // On a conflict, another replica created the record first. Use its record: that replica may also have
-            // created the election Lease, which this one has then mistaken for a sign of an upgrade.
+            // On a conflict, the record exists already.
             Lease other = e.getCode() == HttpURLConnection.HTTP_CONFLICT ? findLease(RECORD_LEASE_NAME) : null;
             if (other == null) {
                 throw e;

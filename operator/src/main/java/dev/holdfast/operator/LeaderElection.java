@@ -89,6 +89,7 @@ final class LeaderElection implements AutoCloseable {
     private final String namespace;
     private final String identity;
     private final Function<KubernetesClient, ReconcileLoops> reconcileLoopsFactory;
+    private final Function<ReconcileLoops, Optional<String>> findInstallationConflict;
     private final Thread thread = Thread.ofVirtual().name("leadership").unstarted(this::run);
     /** Wakes the election thread when one of the state flags has changed. */
     private final Semaphore wakeUpSignal = new Semaphore(0);
@@ -110,12 +111,15 @@ final class LeaderElection implements AutoCloseable {
      * @param identity the holder identity for the Lease. It must be unique for each start of the process, so that a
      *     restarted replica does not believe that it still leads
      * @param reconcileLoopsFactory creates new reconcile loops for each campaign; may throw
+     * @param findInstallationConflict returns why pods of another installation or version keep this replica from
+     *     campaigning. It gets reconcile loops with filled caches; may throw
      */
     LeaderElection(
             KubernetesClient client,
             String namespace,
             String identity,
-            Function<KubernetesClient, ReconcileLoops> reconcileLoopsFactory) {
+            Function<KubernetesClient, ReconcileLoops> reconcileLoopsFactory,
+            Function<ReconcileLoops, Optional<String>> findInstallationConflict) {
         this.client = new KubernetesClientBuilder()
                 .withConfig(new ConfigBuilder(client.getConfiguration())
                         .withRequestTimeout(Math.toIntExact(REQUEST_TIMEOUT.toMillis()))
@@ -130,6 +134,7 @@ final class LeaderElection implements AutoCloseable {
         this.namespace = namespace;
         this.identity = identity;
         this.reconcileLoopsFactory = reconcileLoopsFactory;
+        this.findInstallationConflict = findInstallationConflict;
     }
 
     /**
@@ -220,7 +225,7 @@ final class LeaderElection implements AutoCloseable {
 
     /**
      * Returns why this replica cannot join the leader election: the API server rejects its token, or pods still use a
-     * {@link PreviousInstallation}. Empty if it can join.
+     * {@link PreviousInstallation} or a version that is too old. Empty if it can join.
      */
     Optional<String> campaignBlockedReason() {
         return isUnauthorized ? Optional.of(TOKEN_REJECTED_MESSAGE) : previousInstallationConflict;
@@ -357,14 +362,14 @@ final class LeaderElection implements AutoCloseable {
     }
 
     /**
-     * Blocks while pods still use the Redis nodes of a {@link PreviousInstallation}. Meanwhile this replica is not
-     * ready.
+     * Blocks while pods still use the Redis nodes of a {@link PreviousInstallation}, or a version that is too old.
+     * Meanwhile this replica is not ready.
      *
      * @return false if this replica was closed meanwhile
      */
     private boolean awaitPreviousInstallationUnused(ReconcileLoops loops) {
         while (!closed) {
-            Optional<String> found = loops.conflictWithPreviousInstallation();
+            Optional<String> found = findInstallationConflict.apply(loops);
             if (previousInstallationConflict.isEmpty()) {
                 found.ifPresent(reason -> log.error("the operator does not start, because " + reason));
             }

@@ -9,7 +9,6 @@ import dev.holdfast.operator.nodeset.NodeSetSettings;
 import dev.holdfast.operator.nodeset.redis.NodeClient;
 import dev.holdfast.operator.webhook.AdmissionHandler;
 import dev.holdfast.operator.webhook.ApiServerLookup;
-import dev.holdfast.operator.webhook.InjectionSettings.AutoCpuMode;
 import dev.holdfast.operator.webhook.WebhookServer;
 import io.fabric8.kubernetes.client.KubernetesClient;
 import io.vertx.core.Vertx;
@@ -23,22 +22,19 @@ import java.nio.file.Path;
 import java.time.Clock;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.UUID;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
  * Wires together and runs all components of one operator replica. Every replica serves the webhook and fills the
  * informer caches. Only the leader reconciles.
  */
 final class OperatorApp implements AutoCloseable {
-
-    private static final Logger log = LoggerFactory.getLogger(OperatorApp.class);
 
     private static final int LISTEN_TIMEOUT_SECONDS = 10;
 
@@ -73,15 +69,15 @@ final class OperatorApp implements AutoCloseable {
                 config.webhookPort(),
                 new AdmissionHandler(
                         config.injectionSettings(),
-                        new ApiServerLookup(
-                                client,
-                                this::hasPodsOnClusterNodeSet,
-                                installationRecord::wasUpgradedFromOldVersion,
-                                this::isOpenShift),
+                        new ApiServerLookup(client, this::hasPodsOnClusterNodeSet, this::isOpenShift),
                         metrics::countWebhookAdmission));
         this.certificate = createServingCertificate(served -> webhook.setCertificate(served.chain(), served.key()));
         this.leaderElection = new LeaderElection(
-                client, config.namespace(), config.podName() + '_' + UUID.randomUUID(), this::createLoops);
+                client,
+                config.namespace(),
+                config.podName() + '_' + UUID.randomUUID(),
+                this::createLoops,
+                this::findInstallationConflict);
         metrics.registerCounterOfQuarantinesEndedByWallClock(redisClient);
         metrics.registerLeaderGauge(leaderElection::isLeading);
         metrics.registerReconcileLoopGauges(() -> currentReconcileLoops, leaderElection::isLeading);
@@ -116,13 +112,7 @@ final class OperatorApp implements AutoCloseable {
     }
 
     private ReconcileLoops createLoops(KubernetesClient shortTimeoutClient) {
-        if (installationRecord.loadOrCreateOnce()
-                && installationRecord.wasUpgradedFromOldVersion()
-                && config.injectionSettings().autoCpu() == AutoCpuMode.UNLESS_UPGRADED) {
-            log.info(
-                    "sidecars keep a CPU request of 10m, because Holdfast was upgraded, and can starve on a full Kubernetes node;"
-                            + " set the chart's sidecar.resources.requests.cpu to auto, so that the request depends on the pod");
-        }
+        installationRecord.load();
         ReconcileLoops loops = new ReconcileLoops(
                 OperatorClient.builder()
                         .withConfig(shortTimeoutClient.getConfiguration())
@@ -140,6 +130,11 @@ final class OperatorApp implements AutoCloseable {
                 metrics.newReconcileMetrics());
         currentReconcileLoops = loops;
         return loops;
+    }
+
+    private Optional<String> findInstallationConflict(ReconcileLoops loops) {
+        return loops.conflictWithPreviousInstallation()
+                .or(() -> installationRecord.recordUpgradeUnlessInUse(loops::findPodUnlessRecentOperatorHasRun));
     }
 
     /**

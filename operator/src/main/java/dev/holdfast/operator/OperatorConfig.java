@@ -5,7 +5,6 @@ import com.fasterxml.jackson.core.type.TypeReference;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import dev.holdfast.contract.DurationText;
 import dev.holdfast.operator.webhook.InjectionSettings;
-import dev.holdfast.operator.webhook.InjectionSettings.AutoCpuMode;
 import io.fabric8.kubernetes.api.model.ResourceRequirements;
 import java.time.Duration;
 import java.util.Arrays;
@@ -86,10 +85,7 @@ record OperatorConfig(
                         clusterNodeSet.isPresent(),
                         variables.parse("HOLDFAST_SIDECAR_RESUME", true, "true or false", OperatorConfig::parseBoolean),
                         variables.parse(
-                                "HOLDFAST_SIDECAR_AUTO_CPU",
-                                AutoCpuMode.NEVER,
-                                "NEVER, UNLESS_UPGRADED or ALWAYS",
-                                AutoCpuMode::valueOf),
+                                "HOLDFAST_SIDECAR_AUTO_CPU", false, "true or false", OperatorConfig::parseBoolean),
                         variables.parse("HOLDFAST_WAIT_CONTAINER", true, "true or false", OperatorConfig::parseBoolean),
                         splitCommaSeparated(variables.getOrDefault("HOLDFAST_SIDECAR_PULL_SECRETS", ""))),
                 clusterNodeSet,

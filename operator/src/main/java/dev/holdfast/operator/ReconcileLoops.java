@@ -7,6 +7,7 @@ import dev.holdfast.operator.Faults.FaultyResource;
 import dev.holdfast.operator.access.NamespaceNodeSets;
 import dev.holdfast.operator.access.Quarantines;
 import dev.holdfast.operator.access.TenantDirectory;
+import dev.holdfast.operator.api.Conditions;
 import dev.holdfast.operator.api.Poller;
 import dev.holdfast.operator.lock.EndpointSync;
 import dev.holdfast.operator.lock.LockReconciler;
@@ -73,7 +74,6 @@ final class ReconcileLoops implements AutoCloseable {
     private final NodeSetSettings settings;
     private final Operator sdkOperator;
     private final SharedSets sharedSets;
-    private final Poller rollbackGuardPoller;
     private final RefusedWorkloads refusedWorkloads;
     private final Poller refusedWorkloadsPoller;
     private final Controller<DistributedLock> lockController;
@@ -144,10 +144,6 @@ final class ReconcileLoops implements AutoCloseable {
         this.lockController = register(lockReconciler, served);
         this.nodeSetController =
                 register(nodeSetReconciler, served.isEmpty() ? served : settings.watchedNamespaces(served));
-        this.rollbackGuardPoller = new Poller(
-                "rollback-guard",
-                Duration.ofSeconds(1),
-                new RollbackGuard(client, settings.operatorNamespace(), this::cachedLocks, this::cachedNodeSets));
         this.refusedWorkloads = new RefusedWorkloads(client, served, lockReconciler::cachedPods, System::nanoTime);
         this.refusedWorkloadsPoller =
                 new Poller("refused-pods", RefusedWorkloads.POLL_INTERVAL, refusedWorkloads::poll);
@@ -306,6 +302,19 @@ final class ReconcileLoops implements AutoCloseable {
     }
 
     /**
+     * Returns any live pod with a sidecar, unless a node set has the condition {@code Configured}. Operators before
+     * format 7 remove that condition, so it tells a deleted {@link InstallationRecord} from one that never existed. Call
+     * it after {@link #fillCaches}.
+     */
+    Optional<Pod> findPodUnlessRecentOperatorHasRun() {
+        boolean hasRun = cachedNodeSets()
+                .filter(set -> set.getStatus() != null)
+                .anyMatch(set -> Conditions.find(set.getStatus().conditions(), "Configured")
+                        .isPresent());
+        return hasRun ? Optional.empty() : new InjectedPodSource().listCached().findAny();
+    }
+
+    /**
      * Creates the task that updates the holders' Services and labels while the operator has no active leader. Requires
      * filled caches.
      */
@@ -367,7 +376,6 @@ final class ReconcileLoops implements AutoCloseable {
 
     /** Starts the periodic tasks of the leader. Later calls do nothing. */
     void startLeaderPollers() {
-        rollbackGuardPoller.start();
         refusedWorkloadsPoller.start();
     }
 
@@ -401,7 +409,6 @@ final class ReconcileLoops implements AutoCloseable {
         if (isClosed.getAndSet(true)) {
             return; // The SDK's threads have already stopped.
         }
-        rollbackGuardPoller.close();
         refusedWorkloadsPoller.close();
         lockController.stop();
         nodeSetController.stop();

@@ -46,6 +46,7 @@ class EtcdRestoreTest {
                         Replicas.config(Set.of(), certificate.toString()), client, new FakeNodes(_ -> ""))) {
             OperatorRights.grant(restored.client(), Chart.NAMESPACE);
             TestNamespace shop = lockThatIsHeldBy(restored, "10.1.1.2");
+            new InstallationRecord(before.client(), Chart.NAMESPACE).load();
             for (int write = 0; write < LOST_WRITES; write++) {
                 renewLeaseOfAnotherReplica(before, write);
             }

@@ -7,6 +7,7 @@ import io.fabric8.kubernetes.api.model.coordination.v1.Lease;
 import io.fabric8.kubernetes.api.model.coordination.v1.LeaseBuilder;
 import io.fabric8.kubernetes.client.KubernetesClient;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.Callable;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
@@ -45,7 +46,8 @@ class InstallationRecordTest {
     /** Does what a replica does at its start, and returns whether it counts as upgraded. */
     private boolean startReplica() {
         InstallationRecord installationRecord = new InstallationRecord(client, namespace);
-        installationRecord.loadOrCreateOnce();
+        installationRecord.load();
+        assertThat(installationRecord.recordUpgradeUnlessInUse(Optional::empty)).isEmpty();
         client.resource(election()).serverSideApply();
         return installationRecord.wasUpgradedFromOldVersion();
     }

@@ -14,6 +14,7 @@ import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterEach;
@@ -104,10 +105,15 @@ class LeaderElectionTest {
     void loopsThatFailStartAgainAfterAPause() throws Exception {
         answer = 404; // No replica has created the lease yet.
         AtomicInteger starts = new AtomicInteger();
-        LeaderElection leadership = new LeaderElection(client, "holdfast-system", "one", _ -> {
-            starts.incrementAndGet();
-            throw new IllegalStateException("the API server refuses the cluster's node set");
-        });
+        LeaderElection leadership = new LeaderElection(
+                client,
+                "holdfast-system",
+                "one",
+                _ -> {
+                    starts.incrementAndGet();
+                    throw new IllegalStateException("the API server refuses the cluster's node set");
+                },
+                _ -> Optional.empty());
         leadership.start();
 
         await().until(() -> starts.get() > 1);

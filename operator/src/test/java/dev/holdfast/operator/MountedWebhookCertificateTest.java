@@ -285,8 +285,8 @@ class MountedWebhookCertificateTest {
         assertThat(calls)
                 .filteredOn(call ->
                         call.resource().equals("secrets") && !call.namespace().equals(namespace.name()))
-                .as("elsewhere, it reads only the empty Secret of the rollback policy")
-                .allMatch(call -> call.verb().equals("get") && call.name().equals("holdfast-rollback"));
+                .as("calls for Secrets elsewhere")
+                .isEmpty();
         assertThat(chart.rightsOf("holdfast-operator-webhook")).isEmpty();
         assertThat(chart.rightsOf("holdfast-operator-own"))
                 .isNotEmpty()

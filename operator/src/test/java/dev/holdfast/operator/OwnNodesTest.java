@@ -289,22 +289,6 @@ class OwnNodesTest {
         }
     }
 
-    /** Such a replica admits everything but pods without a change, which is as if the API server had not called it. */
-    @Test
-    void aLockThatAnOlderReplicaAdmitsIsRefused() throws Exception {
-        TestNamespace team = labelled();
-        try {
-            editWebhooks(webhook -> webhook.getRules().getFirst().setScope("Cluster"));
-
-            await().atMost(AWAIT_TIMEOUT)
-                    .untilAsserted(() -> assertThatThrownBy(() -> nodesOfANewLock(team))
-                            .hasMessageContaining("apply the lock again when the upgrade of Holdfast is complete"));
-        } finally {
-            editWebhooks(webhook -> webhook.getRules().getFirst().setScope("Namespaced"));
-            awaitNewLocksOn(team, "own");
-        }
-    }
-
     @Test
     void theLabelOnALockGivesNoNodes() {
         String lock = LOCK.replace("{name: payments}", "{name: payments, labels: {holdfast.dev/nodes: own}}")

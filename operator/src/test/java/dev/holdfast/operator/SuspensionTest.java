@@ -3,12 +3,10 @@ package dev.holdfast.operator;
 import static dev.holdfast.operator.SharedInstallation.NODES;
 import static dev.holdfast.operator.TestNamespace.AWAIT_TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.DistributedLockStatus.Turn;
-import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.redlock.Acquisition;
 import dev.holdfast.redlock.Acquisition.Acquired;
 import dev.holdfast.redlock.Lease;
@@ -20,7 +18,6 @@ import io.fabric8.kubernetes.api.model.Condition;
 import io.fabric8.kubernetes.api.model.Event;
 import io.fabric8.kubernetes.api.model.Pod;
 import io.fabric8.kubernetes.api.model.Secret;
-import io.fabric8.kubernetes.api.model.apiextensions.v1.JSONSchemaPropsBuilder;
 import io.fabric8.kubernetes.client.dsl.base.PatchContext;
 import io.fabric8.kubernetes.client.dsl.base.PatchType;
 import java.time.Duration;
@@ -332,77 +329,6 @@ class SuspensionTest {
                     .doesNotContain("nextShards");
             acquire(older, "rows").close();
         }
-    }
-
-    @Test
-    void aRollbackThatCouldNotResumeALockOrShareASetIsRefused() {
-        var client = cluster.operatorNamespace.client();
-        var operator = client.resource(Chart.deployment());
-        operator.serverSideApply();
-        var definition = client.apiextensions().v1().customResourceDefinitions().withName("redisnodesets.holdfast.dev");
-        Runnable toOlder = () -> operator.dryRun().edit(it -> {
-            it.getMetadata().getAnnotations().clear();
-            return it;
-        });
-        Runnable toOldest = () -> operator.dryRun().edit(it -> {
-            it.getSpec()
-                    .getTemplate()
-                    .getSpec()
-                    .getContainers()
-                    .getFirst()
-                    .getEnv()
-                    .clear();
-            return it;
-        });
-        try {
-            team.createReadyLock("parts", "{mode: Shards, shards: 4, leaseDuration: 3s, suspend: true}");
-            team.asTeam.awaitLock("parts", "Suspended", "Suspended");
-            awaitRefusal(toOlder, "/parts is paused");
-            awaitRefusal(toOldest, "could never resume it");
-            suspend("parts", false);
-            await().atMost(AWAIT_TIMEOUT).ignoreExceptions().untilAsserted(toOlder::run);
-
-            team.asAdmin.createNodeSet(
-                    "eu",
-                    "{external: {clusters: [fra, dub], endpoints: ['"
-                            + team.nodes("parts").nodes().getFirst() + "']}}");
-            awaitRefusal(toOldest, "second holder");
-            awaitRefusal(
-                    () -> definition.dryRun().edit(it -> {
-                        var schema = it.getSpec()
-                                .getVersions()
-                                .getFirst()
-                                .getSchema()
-                                .getOpenAPIV3Schema();
-                        schema.setXKubernetesValidations(List.of());
-                        schema.getProperties()
-                                .put(
-                                        "spec",
-                                        new JSONSchemaPropsBuilder()
-                                                .withType("object")
-                                                .addToProperties(
-                                                        "nodes",
-                                                        new JSONSchemaPropsBuilder()
-                                                                .withType("integer")
-                                                                .build())
-                                                .build());
-                        return it;
-                    }),
-                    "second holder");
-            toOlder.run();
-        } finally {
-            operator.delete();
-            // It would keep the later locks of this namespace from starting.
-            client.resources(RedisNodeSet.class)
-                    .inNamespace(team.name())
-                    .withName("eu")
-                    .delete();
-        }
-    }
-
-    private static void awaitRefusal(Runnable step, String why) {
-        await().atMost(AWAIT_TIMEOUT)
-                .untilAsserted(() -> assertThatThrownBy(step::run).hasMessageContaining(why));
     }
 
     @Test

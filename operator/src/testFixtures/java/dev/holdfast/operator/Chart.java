@@ -29,6 +29,8 @@ record Chart(List<HasMetadata> objects) {
 
     static final String NAMESPACE = "holdfast-system";
 
+    private static final Path FOLDER = Path.of("../helm/holdfast");
+
     /** The oldest supported version. */
     private static final String MIN_KUBERNETES_VERSION = "1.30.0";
 
@@ -56,29 +58,38 @@ record Chart(List<HasMetadata> objects) {
 
     /** @param values by their full names */
     static Chart render(Map<String, String> values) {
-        return new Chart(manifests(values)
+        return new Chart(manifests(FOLDER, values)
                 .filter(object -> PARTS.contains(object.getKind()))
                 .toList());
     }
 
     /** The operator's Deployment. With a mounted certificate, it has every possible volume. */
     static Deployment deployment() {
-        return manifests(Map.of("webhook.certificate.source", "CertManager"))
+        return deployment(FOLDER);
+    }
+
+    /** The same for the chart in this folder. */
+    static Deployment deployment(Path chart) {
+        return manifests(chart, Map.of("webhook.certificate.source", "CertManager"))
                 .filter(Deployment.class::isInstance)
                 .map(Deployment.class::cast)
                 .findFirst()
                 .orElseThrow();
     }
 
-    private static Stream<HasMetadata> manifests(Map<String, String> values) {
-        return Stream.of(text(values).split("(?m)^---$", -1))
+    private static Stream<HasMetadata> manifests(Path chart, Map<String, String> values) {
+        return Stream.of(text(chart, values).split("(?m)^---$", -1))
                 .filter(document -> document.contains("kind:"))
                 .map(YAML::unmarshal);
     }
 
     /** All objects, as Helm prints them. */
     static String text(Map<String, String> values) {
-        var template = new Helm(Path.of("../helm/holdfast"))
+        return text(FOLDER, values);
+    }
+
+    private static String text(Path chart, Map<String, String> values) {
+        var template = new Helm(chart)
                 .template()
                 .withName("holdfast")
                 .withNamespace(NAMESPACE)

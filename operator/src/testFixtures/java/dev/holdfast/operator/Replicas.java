@@ -40,7 +40,7 @@ final class Replicas {
                         watched,
                         clusterNodeSet.isPresent(),
                         true,
-                        InjectionSettings.AutoCpuMode.NEVER,
+                        false,
                         true,
                         List.of()),
                 clusterNodeSet,

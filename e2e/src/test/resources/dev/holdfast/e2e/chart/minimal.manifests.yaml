@@ -376,6 +376,7 @@ metadata:
     helm.sh/chart: holdfast-VERSION
     app.kubernetes.io/component: operator
   annotations:
+    holdfast-format: "8"
     pauses-shards: "true"
 spec:
   replicas: 1
@@ -441,11 +442,11 @@ spec:
             - name: HOLDFAST_SIDECAR_RESOURCES
               value: "{\"limits\":{\"memory\":\"160Mi\"},\"requests\":{\"cpu\":\"10m\",\"memory\":\"48Mi\"}}"
             - name: HOLDFAST_SIDECAR_AUTO_CPU
-              value: UNLESS_UPGRADED
+              value: "true"
             - name: HOLDFAST_CLUSTER_NODE_SET
-              value: "{\"nodes\":3,\"pods\":1000}"
+              value: "{\"nodes\":3,\"podAnnotations\":{},\"podDisruptionBudget\":true,\"podLabels\":{},\"pods\":1000}"
             - name: HOLDFAST_OWN_NODE_SET
-              value: "{\"nodes\":3}"
+              value: "{\"nodes\":3,\"podAnnotations\":{},\"podDisruptionBudget\":true,\"podLabels\":{}}"
             - name: HOLDFAST_LOG_LEVEL
               value: "INFO"
             - name: HOLDFAST_SECRET_PROPAGATION_TIMEOUT

@@ -483,6 +483,7 @@ metadata:
     helm.sh/chart: holdfast-VERSION
     app.kubernetes.io/component: operator
   annotations:
+    holdfast-format: "8"
     pauses-shards: "true"
 spec:
   replicas: 3
@@ -559,15 +560,15 @@ spec:
             - name: HOLDFAST_SIDECAR_RESUME
               value: "true"
             - name: HOLDFAST_WAIT_CONTAINER
-              value: "false"
+              value: "true"
             - name: HOLDFAST_SIDECAR_RESOURCES
               value: "{\"limits\":{\"cpu\":\"200m\",\"memory\":\"160Mi\"},\"requests\":{\"cpu\":\"10m\",\"memory\":\"48Mi\"}}"
             - name: HOLDFAST_SIDECAR_AUTO_CPU
-              value: UNLESS_UPGRADED
+              value: "true"
             - name: HOLDFAST_CLUSTER_NODE_SET
-              value: "{\"image\":\"registry.example/valkey@sha256:2222222222222222222222222222222222222222222222222222222222222222\",\"imagePullSecrets\":[{\"name\":\"registry\"}],\"nodes\":3,\"pods\":5000,\"scheduling\":{\"priorityClassName\":\"platform\",\"spread\":\"Required\"},\"storage\":{\"size\":\"1Gi\"},\"tls\":\"On\"}"
+              value: "{\"image\":\"registry.example/valkey@sha256:2222222222222222222222222222222222222222222222222222222222222222\",\"imagePullSecrets\":[{\"name\":\"registry\"}],\"nodes\":3,\"podAnnotations\":{},\"podDisruptionBudget\":true,\"podLabels\":{},\"pods\":5000,\"scheduling\":{\"priorityClassName\":\"platform\",\"spread\":\"Required\"},\"storage\":{\"size\":\"1Gi\"},\"tls\":\"Enabled\"}"
             - name: HOLDFAST_OWN_NODE_SET
-              value: "{\"image\":\"registry.example/valkey@sha256:2222222222222222222222222222222222222222222222222222222222222222\",\"nodes\":3,\"scheduling\":{\"priorityClassName\":\"platform\",\"spread\":\"Required\"},\"storage\":{\"size\":\"1Gi\"},\"tls\":\"On\"}"
+              value: "{\"image\":\"registry.example/valkey@sha256:2222222222222222222222222222222222222222222222222222222222222222\",\"nodes\":3,\"podAnnotations\":{},\"podDisruptionBudget\":true,\"podLabels\":{},\"scheduling\":{\"priorityClassName\":\"platform\",\"spread\":\"Required\"},\"storage\":{\"size\":\"1Gi\"},\"tls\":\"Enabled\"}"
             - name: HOLDFAST_LOG_LEVEL
               value: "INFO,io.javaoperatorsdk=DEBUG"
             - name: HOLDFAST_SECRET_PROPAGATION_TIMEOUT
@@ -2317,52 +2318,6 @@ spec:
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
-  name: holdfast-lock-bound
-  labels:
-    app.kubernetes.io/name: holdfast
-    app.kubernetes.io/instance: holdfast
-    app.kubernetes.io/version: "VERSION"
-    app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: holdfast-VERSION
-spec:
-  # During an upgrade, a replica of an older version may serve the webhook, and admit the lock without setting nodeSet. This
-  # policy catches that.
-  failurePolicy: Fail
-  matchConstraints:
-    matchPolicy: Equivalent
-    objectSelector: {}
-    resourceRules:
-      - apiGroups: [holdfast.dev]
-        apiVersions: [v1alpha1]
-        operations: [CREATE]
-        resources: [distributedlocks]
-        scope: "*"
-    namespaceSelector:
-      matchLabels:
-        holdfast.dev/nodes: own
-      matchExpressions:
-        - key: kubernetes.io/metadata.name
-          operator: NotIn
-          values:
-            - kube-system
-            - kube-node-lease
-            - holdfast-system
-        - key: kubernetes.io/metadata.name
-          operator: In
-          values:
-            - shop
-            - billing
-  validations:
-    - expression: object.?spec.?nodeSet.hasValue() || object.metadata.?labels[?'holdfast.dev/nodes'].orValue('') == 'cluster'
-      message: >-
-        this namespace has the label holdfast.dev/nodes=own, but the operator gave the lock no Redis nodes; apply the lock again when
-        the upgrade of Holdfast is complete (kubectl -n holdfast-system rollout status deployment/holdfast-operator)
-      reason: Forbidden
----
-# Source: holdfast/templates/policies/own-nodes.yaml
-apiVersion: admissionregistration.k8s.io/v1
-kind: ValidatingAdmissionPolicy
-metadata:
   name: holdfast-lock-label
   labels:
     app.kubernetes.io/name: holdfast
@@ -2550,11 +2505,6 @@ metadata:
     helm.sh/chart: holdfast-VERSION
 spec:
   failurePolicy: Ignore
-  paramKind:
-    # The parameter is a Secret, because the API server always watches Secrets. With another built-in kind, the API server
-    # would stop its watch after an uninstall and never restart it.
-    apiVersion: v1
-    kind: Secret
   matchConstraints:
     matchPolicy: Equivalent
     namespaceSelector: {}
@@ -2570,39 +2520,19 @@ spec:
         apiVersions: [v1]
         operations: [UPDATE]
         resources: [customresourcedefinitions]
-        resourceNames: [distributedlocks.holdfast.dev, redisnodesets.holdfast.dev]
+        resourceNames: [distributedlocks.holdfast.dev]
         scope: "*"
   matchConditions:
     - name: is-of-this-release
       expression: request.kind.kind != 'Deployment' || request.namespace == 'holdfast-system'
-  variables:
-    - name: inUse
-      expression: params.metadata.?annotations.orValue({})
-    - name: fields
-      expression: dyn(object).spec.versions[0].schema.openAPIV3Schema.properties.spec.properties
-    # Versions before 0.0.3 support neither pauses nor locks across clusters. Their charts have no version number of their
-    # own.
-    - name: isOld
-      expression: >-
-        request.kind.kind == 'Deployment'
-        ? !dyn(object).spec.template.spec.containers.exists(c, c.?env.orValue([]).exists(e, e.name == 'HOLDFAST_OWN_NODE_SET'))
-        : !(has(variables.fields.suspend) || variables.fields.?external.?properties.?clusters.hasValue())
-    - name: paused
-      expression: >-
-        variables.isOld ? string(variables.inUse[?'holdfast.dev/paused-lock'].orValue(''))
-        : request.kind.kind == 'Deployment' && !('pauses-shards' in object.metadata.?annotations.orValue({}))
-        ? string(variables.inUse[?'holdfast.dev/paused-shards'].orValue('')) : ''
   validations:
-    - expression: "!variables.isOld || !('holdfast.dev/shared-set' in variables.inUse)"
-      messageExpression: >-
-        'clusters share the RedisNodeSet ' + variables.inUse['holdfast.dev/shared-set'] +
-        ', and this older version would give its locks a second holder; ' +
-        'undo this attempt with helm rollback, delete the shared locks and sets here, and try again'
-      reason: Forbidden
-    - expression: variables.paused == ''
-      messageExpression: >-
-        'the lock ' + variables.paused + ' is paused, and this older version could never resume it; ' +
-        'undo this attempt with helm rollback, resume the lock, and try again'
+    - expression: >-
+        request.kind.kind == 'Deployment'
+        ? dyn(object).spec.template.spec.containers.exists(c, c.?env.orValue([]).exists(e, e.name == 'HOLDFAST_WAIT_CONTAINER'))
+        : has(dyn(object).spec.versions[0].schema.openAPIV3Schema.properties.spec.properties.shardHandOverTimeout)
+      message: >-
+        Holdfast rolls back only to the last release, c9a72772; undo this attempt with helm rollback. To go back further, stop
+        all pods that use locks, and delete the ValidatingAdmissionPolicyBinding holdfast-rollback
       reason: Forbidden
 ---
 # Source: holdfast/templates/policies/rollout-warnings.yaml
@@ -3030,21 +2960,6 @@ spec:
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
-  name: holdfast-lock-bound
-  labels:
-    app.kubernetes.io/name: holdfast
-    app.kubernetes.io/instance: holdfast
-    app.kubernetes.io/version: "VERSION"
-    app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: holdfast-VERSION
-spec:
-  policyName: holdfast-lock-bound
-  validationActions: [Deny]
----
-# Source: holdfast/templates/policies/own-nodes.yaml
-apiVersion: admissionregistration.k8s.io/v1
-kind: ValidatingAdmissionPolicyBinding
-metadata:
   name: holdfast-lock-label
   labels:
     app.kubernetes.io/name: holdfast
@@ -3120,10 +3035,6 @@ metadata:
 spec:
   policyName: holdfast-rollback
   validationActions: [Deny]
-  paramRef:
-    name: holdfast-rollback
-    namespace: holdfast-system
-    parameterNotFoundAction: Allow
 ---
 # Source: holdfast/templates/policies/rollout-warnings.yaml
 apiVersion: admissionregistration.k8s.io/v1

@@ -278,14 +278,6 @@ public final class AdmissionHandler {
             return false;
         }
 
-        /**
-         * Whether Holdfast was upgraded from a version with different defaults, rather than newly installed. Does not
-         * block.
-         */
-        default boolean isUpgradedInstallation() {
-            return false;
-        }
-
         /** Whether the cluster runs OpenShift. Does not block. */
         default boolean isOpenShift() {
             return false;

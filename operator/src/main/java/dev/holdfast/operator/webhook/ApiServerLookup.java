@@ -30,20 +30,15 @@ public final class ApiServerLookup implements AdmissionHandler.ClusterLookup {
 
     private final KubernetesClient client;
     private final BiPredicate<String, String> hasPodsOnClusterNodeSet;
-    private final BooleanSupplier isUpgradedInstallation;
     private final BooleanSupplier isOpenShift;
 
     /**
-     * Creates a lookup that reads objects with this client. The other three arguments are non-blocking callbacks that
-     * answer {@link #hasPodsOnClusterNodeSet}, {@link #isUpgradedInstallation} and {@link #isOpenShift}.
+     * Creates a lookup that reads objects with this client. The other two arguments are non-blocking callbacks that
+     * answer {@link #hasPodsOnClusterNodeSet} and {@link #isOpenShift}.
      */
     public ApiServerLookup(
-            KubernetesClient client,
-            BiPredicate<String, String> hasPodsOnClusterNodeSet,
-            BooleanSupplier isUpgradedInstallation,
-            BooleanSupplier isOpenShift) {
+            KubernetesClient client, BiPredicate<String, String> hasPodsOnClusterNodeSet, BooleanSupplier isOpenShift) {
         this.isOpenShift = isOpenShift;
-        this.isUpgradedInstallation = isUpgradedInstallation;
         this.client = client;
         this.hasPodsOnClusterNodeSet = hasPodsOnClusterNodeSet;
     }
@@ -61,11 +56,6 @@ public final class ApiServerLookup implements AdmissionHandler.ClusterLookup {
     @Override
     public boolean hasPodsOnClusterNodeSet(String namespace, String lock) {
         return hasPodsOnClusterNodeSet.test(namespace, lock);
-    }
-
-    @Override
-    public boolean isUpgradedInstallation() {
-        return isUpgradedInstallation.getAsBoolean();
     }
 
     @Override

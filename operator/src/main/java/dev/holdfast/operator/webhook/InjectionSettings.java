@@ -14,10 +14,10 @@ import java.util.Set;
  * @param enabledNamespaces the namespaces whose pods can get a sidecar; empty for all
  * @param hasClusterNodeSet whether the cluster-wide node set is enabled, which serves locks that name no node set
  * @param resumesLeasesAfterRestart whether sidecars save their leases, to resume them after a restart
- * @param autoCpu when the CPU request is derived from the pod. The request in {@code sidecarResources} is then the
+ * @param autoCpu whether the CPU request is derived from the pod. The request in {@code sidecarResources} is then the
  *     minimum
  * @param addsWaitContainer whether pods with the start policy {@code WhenHeld} get the init container {@code
- *     holdfast-wait}, which older images cannot run
+ *     holdfast-wait}
  * @param pullSecrets the names of the image pull Secrets for the sidecar, in each pod's namespace
  */
 public record InjectionSettings(
@@ -28,19 +28,9 @@ public record InjectionSettings(
         Set<String> enabledNamespaces,
         boolean hasClusterNodeSet,
         boolean resumesLeasesAfterRestart,
-        AutoCpuMode autoCpu,
+        boolean autoCpu,
         boolean addsWaitContainer,
         List<String> pullSecrets) {
-
-    /**
-     * When to derive the sidecar's CPU request from the pod. Higher requests affect quotas, scheduling and autoscalers,
-     * so {@code UNLESS_UPGRADED} enables it only for new installations.
-     */
-    public enum AutoCpuMode {
-        NEVER,
-        UNLESS_UPGRADED,
-        ALWAYS
-    }
 
     public InjectionSettings {
         enabledNamespaces = Set.copyOf(enabledNamespaces);

@@ -139,7 +139,7 @@ final class PodInjector {
         // is not added to such a pod, because the sidecar's image may be too old to run it.
         Optional<Container> present = SidecarContainer.findIn(pod.getSpec());
         boolean isNew = present.isEmpty();
-        boolean isAuto = isAutoCpuEnabled();
+        boolean isAuto = settings.autoCpu();
         if (isNew) {
             List<LimitRange> ranges = lookup.limitRanges(namespace);
             ResourceRequirements configured = isAuto
@@ -209,14 +209,6 @@ final class PodInjector {
                 locks.stream()
                         .filter(lock -> !lock.isMutex() && !lock.isSharded())
                         .count());
-    }
-
-    private boolean isAutoCpuEnabled() {
-        return switch (settings.autoCpu()) {
-            case NEVER -> false;
-            case UNLESS_UPGRADED -> !lookup.isUpgradedInstallation();
-            case ALWAYS -> true;
-        };
     }
 
     /**

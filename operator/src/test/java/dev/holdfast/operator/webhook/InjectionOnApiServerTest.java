@@ -63,7 +63,7 @@ class InjectionOnApiServerTest {
             Set.of(),
             true,
             true,
-            InjectionSettings.AutoCpuMode.ALWAYS,
+            true,
             true,
             List.of("platform"));
 
@@ -82,7 +82,7 @@ class InjectionOnApiServerTest {
         this.operator = apiServer.operatorClient();
         this.handler = new AdmissionHandler(
                 SETTINGS,
-                new ApiServerLookup(operator, (_, _) -> false, () -> false, () -> false),
+                new ApiServerLookup(operator, (_, _) -> false, () -> false),
                 (decision, reason) -> counted.add(decision + ' ' + reason));
         this.server = new WebhookServer(vertx, 0, handler);
         this.certificates = certificates();

@@ -35,7 +35,7 @@ class LockBindingTest {
                 Set.of(),
                 hasClusterRedis,
                 true,
-                InjectionSettings.AutoCpuMode.NEVER,
+                false,
                 true,
                 List.of());
 

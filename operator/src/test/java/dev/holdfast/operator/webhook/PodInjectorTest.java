@@ -9,7 +9,6 @@ import dev.holdfast.operator.Released;
 import dev.holdfast.operator.webhook.InjectionDecision.Deny;
 import dev.holdfast.operator.webhook.InjectionDecision.Inject;
 import dev.holdfast.operator.webhook.InjectionDecision.Skip;
-import dev.holdfast.operator.webhook.InjectionSettings.AutoCpuMode;
 import io.fabric8.kubernetes.api.model.Container;
 import io.fabric8.kubernetes.api.model.EnvVar;
 import io.fabric8.kubernetes.api.model.HasMetadata;
@@ -24,7 +23,6 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
@@ -146,7 +144,7 @@ class PodInjectorTest {
     void withoutTheClustersRedisALockMustNameANodeSet() {
         YamlLockLookup locks = YamlLockLookup.parse("kind: DistributedLock\nmetadata: {name: payments}\nspec: {}");
         InjectionSettings without = new InjectionSettings(
-                "sidecar", "Always", "", RESOURCES, Set.of(), false, true, AutoCpuMode.NEVER, true, List.of());
+                "sidecar", "Always", "", RESOURCES, Set.of(), false, true, false, true, List.of());
 
         assertThat(new PodInjector(settings(Set.of()), locks).decide(pod, "shop"))
                 .isInstanceOf(Inject.class);
@@ -169,7 +167,7 @@ class PodInjectorTest {
                         Set.of(),
                         true,
                         true,
-                        AutoCpuMode.NEVER,
+                        false,
                         true,
                         List.of()),
                 Start.Always,
@@ -186,7 +184,7 @@ class PodInjectorTest {
     @Test
     void aSidecarResumesFromSharedMemoryUnlessThatIsDisabled() {
         InjectionSettings without = new InjectionSettings(
-                "sidecar", "Always", "", RESOURCES, Set.of(), true, false, AutoCpuMode.NEVER, true, List.of());
+                "sidecar", "Always", "", RESOURCES, Set.of(), true, false, false, true, List.of());
 
         assertThat(new PodInjector(settings(Set.of()), LOCKS).decide(pod, "shop"))
                 .asString()
@@ -199,34 +197,13 @@ class PodInjectorTest {
     }
 
     @ParameterizedTest
-    @CsvSource({"NEVER, false, 10m", "UNLESS_UPGRADED, false, 85m", "UNLESS_UPGRADED, true, 10m", "ALWAYS, true, 85m"})
-    void upgradedInstallationKeepsItsCpuRequestUntilItAsks(
-            AutoCpuMode autoCpuMode, boolean isUpgraded, String request) {
+    @CsvSource({"false, 10m", "true, 85m"})
+    void cpuRequestFollowsThePodOnlyIfItIsAutomatic(boolean autoCpu, String request) {
         var settings = new InjectionSettings(
-                "sidecar",
-                "Always",
-                "",
-                SidecarResourcesTest.OF_CHART,
-                Set.of(),
-                true,
-                true,
-                autoCpuMode,
-                true,
-                List.of());
-        var lookup = new AdmissionHandler.ClusterLookup() {
-            @Override
-            public <T extends HasMetadata> Optional<T> find(Class<T> kind, String namespace, String name) {
-                return LOCKS.find(kind, namespace, name);
-            }
-
-            @Override
-            public boolean isUpgradedInstallation() {
-                return isUpgraded;
-            }
-        };
+                "sidecar", "Always", "", SidecarResourcesTest.OF_CHART, Set.of(), true, true, autoCpu, true, List.of());
         Pod busy = TestPod.of("", "resources: {requests: {cpu: 850m}}", "").model();
 
-        assertThat(new PodInjector(settings, lookup).decide(busy, "shop"))
+        assertThat(new PodInjector(settings, LOCKS).decide(busy, "shop"))
                 .asString()
                 .contains("cpu=" + request);
     }
@@ -263,6 +240,6 @@ class PodInjectorTest {
 
     private static InjectionSettings settings(Set<String> namespaces) {
         return new InjectionSettings(
-                "sidecar", "IfNotPresent", "", RESOURCES, namespaces, true, true, AutoCpuMode.NEVER, true, List.of());
+                "sidecar", "IfNotPresent", "", RESOURCES, namespaces, true, true, false, true, List.of());
     }
 }

@@ -32,7 +32,7 @@ record Scenario(Path folder) {
             Set.of(),
             true,
             true,
-            InjectionSettings.AutoCpuMode.NEVER,
+            false,
             true,
             List.of());
     /** With {@code -Dgolden.update}, the results replace the expected files. Check the diff. */
