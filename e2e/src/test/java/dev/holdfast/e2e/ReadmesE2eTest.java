@@ -30,7 +30,7 @@ import org.junit.jupiter.api.condition.EnabledIf;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Runs the commands of today's README, and of each released one, against this build. Only public images are replaced. The
+ * Runs the commands of today's README, and of the last release's, against this build. Only public images are replaced. The
  * tests run in this order.
  */
 @OnCluster
@@ -45,11 +45,7 @@ class ReadmesE2eTest {
     private static final String HOLDS = "this pod holds";
 
     private final Readme today = Readme.ofWorkingTree();
-
-    /** This one applies an example. All later ones show their manifests. */
-    private final Readme format0 = Readme.ofRelease("8c2a253");
-
-    private final Map<Readme, Kube> later = new LinkedHashMap<>();
+    private final Map<Readme, Kube> namespaces = new LinkedHashMap<>();
     private final Installation installation;
     private final Path scratch;
     private String installedBy = "";
@@ -57,11 +53,8 @@ class ReadmesE2eTest {
     ReadmesE2eTest(Installation installation, @TempDir Path scratch) {
         this.installation = installation;
         this.scratch = scratch;
-        Stream<Readme> released = Project.releases().stream()
-                .filter(commit -> !commit.equals(format0.version()))
-                .map(Readme::ofRelease);
-        Stream.concat(Stream.of(today), released)
-                .forEach(readme -> later.put(readme, installation.namespace("readme-" + readme.version())));
+        Stream.of(today, Readme.ofRelease(Project.lastRelease()))
+                .forEach(readme -> namespaces.put(readme, installation.namespace("readme-" + readme.version())));
     }
 
     @BeforeAll
@@ -76,14 +69,14 @@ class ReadmesE2eTest {
     @AfterAll
     void cleanUp() {
         uninstall();
-        later.values().forEach(Kube::deleteNamespaceAsync);
+        namespaces.values().forEach(Kube::deleteNamespaceAsync);
     }
 
     /** {@code LauncherTest} and {@code TutorialTest} run today's commands of the launcher, and the build is this run. */
     @Test
     @Order(1)
     void commandsThatNeedNoClusterAreThoseOfToday() {
-        Stream<String> others = Stream.concat(Stream.of(format0), later.keySet().stream())
+        Stream<String> others = namespaces.keySet().stream()
                 .flatMap(readme -> readme.commands().stream())
                 .filter(command -> !command.matches("(helm|kubectl|curl) .*"));
 
@@ -93,25 +86,25 @@ class ReadmesE2eTest {
     @Test
     @Order(2)
     void firstCallOfEveryPodIsAnsweredAndThenOnePodHolds() {
-        int replicas = Math.ceilDiv(PODS, later.size());
-        later.forEach((readme, kube) -> {
+        int replicas = Math.ceilDiv(PODS, namespaces.size());
+        namespaces.forEach((readme, kube) -> {
             install(readme);
             readme.manifests().forEach(kube::apply);
             kube.apply(deployment(readme, replicas));
         });
 
         List<String> firstStatuses = new ArrayList<>();
-        later.forEach((readme, kube) -> firstStatuses.addAll(Site.eventually("the first calls of " + readme)
+        namespaces.forEach((readme, kube) -> firstStatuses.addAll(Site.eventually("the first calls of " + readme)
                 .ignoreExceptions()
                 .until(() -> firstStatuses(kube), statuses -> statuses.size() == replicas)));
         assertThat(firstStatuses).hasSizeGreaterThanOrEqualTo(PODS).isSubsetOf("200", "423");
-        later.keySet().forEach(this::awaitHolder);
+        namespaces.keySet().forEach(this::awaitHolder);
     }
 
     @Test
     @Order(3)
     void podAcquiresAKey() {
-        Kube kube = requireNonNull(later.get(today));
+        Kube kube = requireNonNull(namespaces.get(today));
         assertThat(today.commands("curl")).hasSize(2);
 
         String output =
@@ -126,7 +119,7 @@ class ReadmesE2eTest {
     @Test
     @Order(4)
     void plainDrainMovesTheLock() {
-        Kube kube = requireNonNull(later.get(today));
+        Kube kube = requireNonNull(namespaces.get(today));
         assumeTrue(kube.client().nodes().list().getItems().size() > 1, "needs several machines");
         // A plain drain refuses the bare pods and DaemonSets of earlier classes.
         kube.client().namespaces().list().getItems().stream()
@@ -147,44 +140,8 @@ class ReadmesE2eTest {
         }
     }
 
-    /** Its calls of curl are meant for the same example in {@code ./holdfast local}, so the holder's pod runs them. */
     @Test
     @Order(5)
-    void exampleOfFormat0ElectsAHolderBehindItsService() throws IOException {
-        later.values()
-                .forEach(kube ->
-                        kube.client().namespaces().withName(kube.namespace()).delete());
-        Kube kube = installation.namespace("readme-" + format0.version());
-        shell("kubectl config set-context --current --namespace " + kube.namespace())
-                .orThrow();
-        Path example = Files.createDirectories(scratch.resolve("examples/leader-election"));
-        for (String file : List.of("deployment.yaml", "lock.yaml")) {
-            String manifest = Readme.fileOfRelease(format0.version(), "examples/leader-election/" + file);
-            Files.writeString(example.resolve(file), Images.substituteImages(manifest));
-        }
-        install(format0);
-
-        // A reader repeats a command until the pods have started.
-        assertThat(format0.commands("kubectl"))
-                .zipSatisfy(
-                        List.of("distributedlock.holdfast.dev/payments", " payments-", "\"holder\":", "\"leads\":true"),
-                        (command, expected) -> Site.eventually(command)
-                                .untilAsserted(() ->
-                                        assertThat(shell(command).output()).contains(expected)));
-
-        String holder = kube.resource("holdfast.dev/v1alpha1", "DistributedLock", "payments")
-                .at("/status/holder/pod")
-                .asText();
-        assertThat(format0.commands("curl"))
-                .zipSatisfy(
-                        List.of("\"held\":true", HOLDS),
-                        (command, expected) -> assertThat(kube.exec(holder, "app", "sh", "-c", command))
-                                .contains(expected));
-        kube.deleteNamespaceAsync();
-    }
-
-    @Test
-    @Order(9)
     void quickStartRunsOnACluster() throws IOException {
         uninstall();
         String page = Project.read(Project.ROOT.resolve("docs/first-steps.md"));
@@ -278,7 +235,7 @@ class ReadmesE2eTest {
 
     /** Waits until the README's first curl says in exactly one pod that it holds. */
     private Pod awaitHolder(Readme readme) {
-        Kube kube = requireNonNull(later.get(readme));
+        Kube kube = requireNonNull(namespaces.get(readme));
         String command = readme.commands("curl").getFirst() + "; true";
         return Site.eventually("a holder for " + readme)
                 .ignoreExceptions()

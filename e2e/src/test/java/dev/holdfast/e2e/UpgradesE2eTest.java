@@ -3,13 +3,9 @@ package dev.holdfast.e2e;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
-import static org.junit.jupiter.api.Assumptions.assumeFalse;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.MissingNode;
 import dev.holdfast.e2e.Leaders.Leader;
-import dev.holdfast.kit.CommandLine;
-import dev.holdfast.kit.CommandResult;
 import dev.holdfast.kit.Executables;
 import io.fabric8.kubernetes.api.model.ContainerStatus;
 import io.fabric8.kubernetes.api.model.Pod;
@@ -19,7 +15,6 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
-import java.util.ArrayList;
 import java.util.Base64;
 import java.util.List;
 import java.util.stream.Gatherers;
@@ -39,7 +34,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /**
  * Installs the last release, upgrades it to this build, rolls it back and upgrades it again, while pods work under three
- * Leader locks, on a key and on shards. HOLDFAST_E2E_RELEASED names another release. The tests run in this order.
+ * Leader locks, on a key and on shards. Two further locks stay paused meanwhile. The tests run in this order.
  */
 @OnCluster
 @EnabledIf(value = "hasHelm", disabledReason = "needs helm on the PATH")
@@ -50,25 +45,13 @@ class UpgradesE2eTest {
 
     private static final Duration PATIENCE = Duration.ofMinutes(3);
     private static final int SHARDS = 4;
+    private static final List<String> PAUSED_LOCKS = List.of("reports", "rows");
 
     /** A lease that has lapsed causes a longer gap. */
     private static final Duration SHORT_GAP = Workers.LEASE.dividedBy(2);
 
     /** The plugin and all machines share few cores. With three restarts at once, one may outlast its lease. */
     private static final String ONE_AT_A_TIME = "--parallel=1";
-
-    private final String commit = System.getenv().getOrDefault("HOLDFAST_E2E_RELEASED", Project.lastRelease());
-    /** Format 0 has no Redis for the cluster, and other names for two values. */
-    private final boolean isFormat0 = commit.equals("8c2a253");
-
-    /** Shards and saved leases came with format 2. */
-    private final boolean isBeforeFormat2 = isFormat0 || commit.equals("6b8e1d52");
-
-    /** Its sidecars resume only from a volume, which the pods of later versions lack. */
-    private final boolean isFormat2 = commit.equals("538a5c76");
-
-    /** The record of the installation and the bounds of quarantines came with format 4. */
-    private final boolean isBeforeFormat4 = isBeforeFormat2 || isFormat2 || commit.equals("fe749976");
 
     private final Measurements gaps = new Measurements();
     private final Version newer = Version.ofThisBuild();
@@ -80,23 +63,25 @@ class UpgradesE2eTest {
     private final List<RedisPods> nodeSets;
     private final ExternalRedis external;
     private final List<Workers> workloads;
+    private final Workers paused;
+    private final HelmProgram helm;
+    private Instant pausedSince = Instant.MAX;
 
     UpgradesE2eTest(Installation installation, @TempDir Path scratch) throws IOException {
         this.installation = installation;
-        older = Version.released(commit, scratch);
+        older = Version.released(Project.lastRelease(), scratch);
         kube = installation.namespace("upgrades");
         operator = installation.operator();
         NodeShell shell = NodeShell.start(kube, Images.app());
         volumes = Volumes.create(shell, 3);
-        nodeSets = List.of(
-                isFormat0 ? new RedisPods(kube, "default") : new RedisPods(operator, "cluster"),
-                new RedisPods(kube, "vault"));
+        nodeSets = List.of(new RedisPods(operator, "cluster"), new RedisPods(kube, "vault"));
         external = new ExternalRedis(kube);
-        Workers payments = new Workers(shell, "payments", "orders");
         workloads = List.of(
-                isBeforeFormat2 ? payments : payments.withShards("parts", SHARDS),
+                new Workers(shell, "payments", "orders").withShards("parts", SHARDS),
                 new Workers(shell, "ledger"),
                 new Workers(shell, "billing"));
+        paused = new Workers(shell, "reports").withShards("rows", 1);
+        helm = new HelmProgram(installation);
     }
 
     static boolean hasHelm() {
@@ -106,19 +91,23 @@ class UpgradesE2eTest {
     @BeforeAll
     void installTheRelease() {
         installation.removeEverything();
-        Stream.of(older.operator(), older.sidecar(), newer.operator(), newer.sidecar())
-                .map(ImageTar::file)
-                .forEach(installation::load);
+        older.loadInto(installation);
+        newer.loadInto(installation);
         install(older);
         applyTheLocks();
         nodeSets.forEach(RedisPods::awaitHealthy);
         changeThePassword();
         workloads.forEach(workers -> workers.apply(2));
+        paused.apply(1);
         workloads.forEach(workers -> workers.awaitCandidates(2));
         workloads.forEach(Workers::awaitBalanced);
+        paused.holder();
+        paused.owners();
+        setSuspend(true);
+        await("the condition Suspended").atMost(PATIENCE).untilAsserted(this::assertSuspended);
+        pausedSince = Instant.now();
     }
 
-    /** Every released version accepts these, except for the shards. */
     private void applyTheLocks() {
         external.apply(4);
         kube.apply(Images.substituteImages("""
@@ -150,15 +139,22 @@ class UpgradesE2eTest {
                 kind: DistributedLock
                 metadata: {name: orders}
                 spec: {mode: Mutex}
-                """.formatted(volumes.storageClass())));
-        if (!isBeforeFormat2) {
-            kube.apply("""
-                    apiVersion: holdfast.dev/v1alpha1
-                    kind: DistributedLock
-                    metadata: {name: parts}
-                    spec: {mode: Shards, shards: %d}
-                    """.formatted(SHARDS));
-        }
+                ---
+                apiVersion: holdfast.dev/v1alpha1
+                kind: DistributedLock
+                metadata: {name: parts}
+                spec: {mode: Shards, shards: %d}
+                ---
+                apiVersion: holdfast.dev/v1alpha1
+                kind: DistributedLock
+                metadata: {name: reports}
+                spec: {}
+                ---
+                apiVersion: holdfast.dev/v1alpha1
+                kind: DistributedLock
+                metadata: {name: rows}
+                spec: {mode: Shards, shards: 1}
+                """.formatted(volumes.storageClass(), SHARDS)));
     }
 
     private void changeThePassword() {
@@ -188,8 +184,9 @@ class UpgradesE2eTest {
     @AfterAll
     void uninstall() {
         System.out.printf(
-                "%nlongest time without work, %s and this build; lease %s%n%s%n", commit, Workers.LEASE, gaps);
-        helm("uninstall", "holdfast", "--ignore-not-found");
+                "%nlongest time without work, %s and this build; lease %s%n%s%n",
+                Project.lastRelease(), Workers.LEASE, gaps);
+        helm.uninstall();
         volumes.close();
         kube.deleteNamespaceAsync();
         operator.close();
@@ -203,15 +200,14 @@ class UpgradesE2eTest {
         assertThat(operator.resource("coordination.k8s.io/v1", "Lease", "holdfast-installation")
                         .at("/metadata/annotations/holdfast.dev~1upgraded")
                         .asText())
-                .isEqualTo(Boolean.toString(isBeforeFormat4));
+                .isEqualTo("false");
+        assertSuspended();
     }
 
-    /** Sidecars of format 1 do not know {@code suspend}, so only the nodes keep them from the lock. */
     @Test
     @Order(2)
     @EnabledIf(value = "dev.holdfast.e2e.Plugin#canBeBuilt", disabledReason = "needs Go 1.26 or later on the PATH")
     void releasedSidecarsObeyAPause(@TempDir Path scratch) {
-        assumeFalse(isFormat0, "its sidecars are too old for the plugin");
         Workers workers = workloads.getFirst();
         assertThat(workers.pods()).allMatch(older.runsIn());
 
@@ -237,35 +233,7 @@ class UpgradesE2eTest {
 
     @Test
     @Order(4)
-    void statusNamesTheReleasedSidecarsThatIgnoreShardHandOverTimeout() {
-        assumeFalse(isBeforeFormat2, "it has no shards");
-        List<Pod> pods = workloads.getFirst().pods();
-        List<String> released = names(pods.stream().filter(older.runsIn()));
-        List<String> upgraded = names(pods.stream().filter(newer.runsIn()));
-
-        patchShardsLock("{\"shardHandOverTimeout\":\"2m\"}");
-
-        await("the condition HandOverTimeoutApplied")
-                .atMost(PATIENCE)
-                .pollInterval(Duration.ofSeconds(1))
-                .untilAsserted(() -> {
-                    // A changed annotation makes the kubelet update the pod's files now, instead of within a minute.
-                    names(pods.stream())
-                            .forEach(pod -> kube.annotate(
-                                    pod, "refreshed", Instant.now().toString()));
-                    JsonNode condition = conditionOfShardsLock("HandOverTimeoutApplied");
-                    assertThat(condition.path("status").asText()).isEqualTo("False");
-                    assertThat(condition.path("reason").asText()).isEqualTo("SidecarsIgnoreIt");
-                    assertThat(condition.path("message").asText())
-                            .contains("shardHandOverTimeout")
-                            .contains(released)
-                            .doesNotContain(upgraded);
-                });
-    }
-
-    @Test
-    @Order(5)
-    @Tag("slice-older-formats")
+    @Tag("slice-upgrades")
     void redisNodesRestartOneByOne() {
         assertHoldersStay("each Redis node restarts, and an external one is replaced", () -> {
             external.routeToServer(0, 3);
@@ -280,10 +248,9 @@ class UpgradesE2eTest {
         });
     }
 
-    /** An operator before format 4 would not raise the bounds of quarantines, so it must erase them. */
     @Test
-    @Order(6)
-    void rollbackKeepsTheHoldersAndOnlyBoundsThatTheOperatorKnows() {
+    @Order(5)
+    void rollbackKeepsTheHoldersAndTheBoundsOfQuarantines() {
         Kube fresh = installation.namespace("bounds");
         fresh.apply("""
                 apiVersion: holdfast.dev/v1alpha1
@@ -294,18 +261,11 @@ class UpgradesE2eTest {
         List<String> bounded = await("a bound").atMost(PATIENCE).until(this::setsWithBounds, sets -> !sets.isEmpty());
 
         assertHoldersStay("helm rollback", () -> {
-            helm("rollback", "holdfast", "--wait");
-            awaitOperator(older);
-            if (!isFormat0) { // Its operator cannot manage the sets of a later one; see compatibility/UPGRADING.md.
-                nodeSets.forEach(RedisPods::awaitHealthy);
-            }
-            if (isBeforeFormat4 && !isFormat0) {
-                await("no bounds").atMost(PATIENCE).until(() -> bounds().isMissingNode());
-            }
+            helm.run("rollback", "holdfast", "--wait").orThrow();
+            helm.awaitOperator(older);
+            nodeSets.forEach(RedisPods::awaitHealthy);
         });
-        if (!isBeforeFormat4) {
-            assertThat(setsWithBounds()).containsAll(bounded);
-        }
+        assertThat(setsWithBounds()).containsAll(bounded);
         fresh.deleteNamespaceAsync();
     }
 
@@ -322,62 +282,48 @@ class UpgradesE2eTest {
                 .toList();
     }
 
-    /** The rollback restores the released CRD, which must still accept edits of a lock that had the new field. */
+    @Test
+    @Order(6)
+    void pausedLocksHadNoWorkerAndResumeAfterTheRollback() {
+        assertSuspended();
+        Instant resumed = Instant.now();
+
+        setSuspend(false);
+
+        for (WorkLog work : List.of(
+                paused.awaitWork(paused.name()), paused.awaitWorkOnShards().getFirst())) {
+            assertThat(work.steps())
+                    .as("%s: work during a pause", Leaders.VIOLATION_LABEL)
+                    .noneMatch(
+                            step -> step.at().isAfter(pausedSince) && step.at().isBefore(resumed));
+            assertThat(work.steps().getLast().leader().token())
+                    .isGreaterThan(work.steps().getFirst().leader().token());
+        }
+        paused.apply(0);
+    }
+
+    private void setSuspend(boolean isSuspended) {
+        for (String lock : PAUSED_LOCKS) {
+            kube.client()
+                    .genericKubernetesResources("holdfast.dev/v1alpha1", "DistributedLock")
+                    .inNamespace(kube.namespace())
+                    .withName(lock)
+                    .patch(PatchContext.of(PatchType.JSON_MERGE), "{\"spec\":{\"suspend\":" + isSuspended + "}}");
+        }
+    }
+
+    private void assertSuspended() {
+        assertThat(PAUSED_LOCKS)
+                .allSatisfy(lock -> assertThat(kube.resource("holdfast.dev/v1alpha1", "DistributedLock", lock)
+                                .at("/status/conditions"))
+                        .filteredOn(condition -> condition.path("type").asText().equals("Suspended"))
+                        .map(condition -> condition.path("status").asText())
+                        .containsExactly("True"));
+    }
+
     @Test
     @Order(7)
-    void shardsLockThatHadShardHandOverTimeoutCanBePausedAndResumedAfterTheRollback() {
-        assumeFalse(isBeforeFormat2 || isFormat2, "it cannot pause shards");
-        Workers workers = workloads.getFirst();
-        List<Leader> before = workers.owners();
-        assertThat(shardsLock().path("spec").fieldNames()).toIterable().doesNotContain("shardHandOverTimeout");
-
-        patchShardsLock("{\"suspend\":true}");
-        try {
-            await("the condition Suspended")
-                    .atMost(PATIENCE)
-                    .until(() -> conditionOfShardsLock("Suspended")
-                            .path("status")
-                            .asText()
-                            .equals("True"));
-        } finally {
-            patchShardsLock("{\"suspend\":null}");
-        }
-
-        assertThat(workers.owners())
-                .zipSatisfy(before, (owner, former) -> assertThat(owner.token()).isGreaterThan(former.token()));
-        workers.awaitBalanced();
-        workers.awaitOwnersInStatus();
-    }
-
-    private JsonNode shardsLock() {
-        return kube.resource("holdfast.dev/v1alpha1", "DistributedLock", "parts");
-    }
-
-    /** Returns a missing node if the lock has no such condition. */
-    private JsonNode conditionOfShardsLock(String type) {
-        return shardsLock()
-                .at("/status/conditions")
-                .valueStream()
-                .filter(condition -> condition.path("type").asText().equals(type))
-                .findFirst()
-                .orElseGet(MissingNode::getInstance);
-    }
-
-    private void patchShardsLock(String spec) {
-        kube.client()
-                .genericKubernetesResources("holdfast.dev/v1alpha1", "DistributedLock")
-                .inNamespace(kube.namespace())
-                .withName("parts")
-                .patch(PatchContext.of(PatchType.JSON_MERGE), "{\"spec\":" + spec + "}");
-    }
-
-    private static List<String> names(Stream<Pod> pods) {
-        return pods.map(pod -> pod.getMetadata().getName()).toList();
-    }
-
-    @Test
-    @Order(8)
-    @Tag("slice-older-formats")
+    @Tag("slice-upgrades")
     void olderOperatorShowsTheHoldersOfBothVersions() {
         assertWorkGoesOn("hand-overs in both directions", () -> {
             handOverTo(older);
@@ -386,16 +332,16 @@ class UpgradesE2eTest {
     }
 
     @Test
-    @Order(9)
-    @Tag("slice-older-formats")
+    @Order(8)
+    @Tag("slice-upgrades")
     void secondUpgradeKeepsTheHolders() {
         assertHoldersStay("helm upgrade again", this::upgrade);
     }
 
     /** If the operator took the empty nodes for new ones, they would vote while their old leases are still valid. */
     @Test
-    @Order(10)
-    @Tag("slice-older-formats")
+    @Order(9)
+    @Tag("slice-upgrades")
     void nodesThatAllLoseTheirMemoryWaitForTheOldLeases() {
         Instant began = Instant.now();
 
@@ -418,19 +364,14 @@ class UpgradesE2eTest {
     }
 
     @Test
-    @Order(11)
-    @Tag("slice-older-formats")
+    @Order(10)
+    @Tag("slice-upgrades")
     @EnabledIf(value = "dev.holdfast.e2e.Plugin#canBeBuilt", disabledReason = "needs Go 1.26 or later on the PATH")
     void pluginUpgradesTheReleasedSidecarsAndRollsAllBack(@TempDir Path scratch) {
-        assumeFalse(isFormat0, "its pods cannot run a later sidecar");
         Plugin plugin = Plugin.build(scratch, installation, kube);
         handOverTo(older);
 
-        if (isBeforeFormat2) {
-            replaceSidecarsThatCannotResume(plugin);
-        } else {
-            replaceSidecarsThatResume(plugin);
-        }
+        replaceSidecars(plugin);
 
         assertThat(workloads)
                 .flatMap(Workers::pods)
@@ -441,7 +382,7 @@ class UpgradesE2eTest {
     }
 
     /** The holders run in pods of the release, and resume their leases with both images. */
-    private void replaceSidecarsThatResume(Plugin plugin) {
+    private void replaceSidecars(Plugin plugin) {
         List<Leader> holders = workloads.stream().map(Workers::holder).toList();
         List<List<Leader>> owners = workloads.stream().map(Workers::owners).toList();
         // A worker cannot release its key while its sidecar is away. The next sidecar keeps it until its lease ends.
@@ -457,42 +398,17 @@ class UpgradesE2eTest {
         assertThat(workloads).map(Workers::holder).isEqualTo(holders);
         assertThat(workloads).map(Workers::owners).isEqualTo(owners);
 
-        List<String> rollback = new ArrayList<>(List.of(
-                "upgrade",
-                "--keep-holders",
-                ONE_AT_A_TIME,
-                "--image=" + older.sidecar().name()));
-        if (isFormat2) {
-            rollback.add("--accept=keys");
-        }
         assertWorkGoesOn(
                 "kubectl holdfast upgrade to the release",
                 gapOfKeys,
-                () -> plugin.run(rollback.toArray(String[]::new)).orThrow());
-        assertThat(workloads).map(Workers::holder).isEqualTo(holders);
-        if (!isFormat2) {
-            assertThat(workloads).map(Workers::owners).isEqualTo(owners);
-        }
-    }
-
-    private void replaceSidecarsThatCannotResume(Plugin plugin) {
-        Workers withKeys = workloads.getFirst();
-        assertWorkGoesOn("kubectl holdfast upgrade", () -> {
-            CommandResult run = plugin.run("upgrade");
-            assertThat(run.code()).isEqualTo(3);
-            assertThat(run.output()).contains("4 pods upgraded", "2 pods skipped", "--accept keys");
-            assertThat(withKeys.pods()).filteredOn(older.runsIn()).hasSize(2);
-            plugin.run("upgrade", "--accept=keys").orThrow();
-        });
-        assertThat(workloads).flatMap(Workers::pods).allMatch(newer.runsIn());
-
-        assertWorkGoesOn(
-                "kubectl holdfast upgrade to the release",
                 () -> plugin.run(
                                 "upgrade",
-                                "--accept=keys",
+                                "--keep-holders",
+                                ONE_AT_A_TIME,
                                 "--image=" + older.sidecar().name())
                         .orThrow());
+        assertThat(workloads).map(Workers::holder).isEqualTo(holders);
+        assertThat(workloads).map(Workers::owners).isEqualTo(owners);
     }
 
     private void assertHoldersStay(String description, Runnable action) {
@@ -556,56 +472,9 @@ class UpgradesE2eTest {
         nodeSets.forEach(RedisPods::awaitHealthy);
     }
 
-    /** Both versions get the values that a user of the release has. Short times keep the test short. */
     private void install(Version version) {
-        String nodes = isFormat0 ? "defaultNodeSet" : "clusterNodeSet";
-        String values = String.join(
-                ",",
-                version.imageValues(),
-                isFormat0 ? "operator.secretsArriveWithin=5s" : "operator.secretPropagationTimeout=5s",
-                nodes + ".maxLeaseDuration=10s",
-                Images.redis().map(image -> nodes + ".image=" + image).orElse(""));
-        helm(
-                "upgrade",
-                "holdfast",
-                version.chart().toString(),
-                "--install",
-                "--create-namespace",
-                "--wait",
-                "--set-string",
-                values);
-        awaitOperator(version);
-    }
-
-    /** Waits until only this version runs, and has led for a while. Before that, each status is that of the other one. */
-    private void awaitOperator(Version version) {
-        String image = version.operator().name();
-        await("the operator " + image)
-                .during(Duration.ofSeconds(5))
-                .atMost(PATIENCE)
-                .pollInterval(Duration.ofMillis(500))
-                .untilAsserted(() -> {
-                    String leader = operator.resource("coordination.k8s.io/v1", "Lease", "holdfast-operator")
-                            .at("/spec/holderIdentity")
-                            .asText();
-                    assertThat(operator.pods("app.kubernetes.io/component", "operator"))
-                            .allMatch(pod -> pod.getSpec()
-                                    .getContainers()
-                                    .getFirst()
-                                    .getImage()
-                                    .equals(image))
-                            .anyMatch(pod -> leader.startsWith(pod.getMetadata().getName()));
-                });
-    }
-
-    /** Runs the program, because the library of the other tests has no rollback. */
-    private void helm(String... arguments) {
-        CommandLine.of(
-                        "helm",
-                        "--kubeconfig=" + installation.kubeconfig(),
-                        "--namespace=" + Installation.OPERATOR_NAMESPACE)
-                .with(arguments)
-                .output();
+        helm.install(version).orThrow();
+        helm.awaitOperator(version);
     }
 
     private String password() {

@@ -71,7 +71,7 @@ final class Images {
         for (var each : VARIABLE_BY_PUBLIC_IMAGE.entrySet()) {
             String image = environment.get(each.getValue());
             if (image != null) {
-                // The examples of released versions name no registry.
+                // The tests' own manifests name no registry.
                 for (String name : List.of(each.getKey(), REGISTRY + each.getKey())) {
                     changed = changed.replace("image: " + name + "\n", "image: " + image + "\n");
                 }

@@ -54,16 +54,6 @@ final class Project {
                 .toList();
     }
 
-    /** Returns the commits of all releases. */
-    static List<String> releases() {
-        return files(COMPATIBILITY, ".*").stream()
-                .map(COMPATIBILITY::relativize)
-                .filter(file -> file.getNameCount() > 1)
-                .map(file -> file.getName(0).toString())
-                .distinct()
-                .toList();
-    }
-
     /** Returns the commit of the last release. */
     static String lastRelease() {
         return read(COMPATIBILITY.resolve("latest")).strip();

@@ -17,15 +17,13 @@ record Readme(String version, String text) {
     }
 
     static Readme ofRelease(String commit) {
-        return new Readme(commit, fileOfRelease(commit, "README.md"));
+        return new Readme(
+                commit,
+                CommandLine.of("git", "-C", Project.ROOT.toString(), "show", commit + ":README.md")
+                        .output());
     }
 
-    static String fileOfRelease(String commit, String path) {
-        return CommandLine.of("git", "-C", Project.ROOT.toString(), "show", commit + ":" + path)
-                .output();
-    }
-
-    /** Returns the commands in their order, without comments. The oldest README indents them, most after a prompt. */
+    /** Returns the commands in their order, without comments. They are in fenced or indented blocks. */
     List<String> commands() {
         Stream<String> indented = Pattern.compile("(?m)^ {4}(?:\\$ |(?=\\./|mvn ))(.+)$")
                 .matcher(text)

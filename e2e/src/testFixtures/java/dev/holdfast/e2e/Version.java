@@ -30,6 +30,11 @@ record Version(Path chart, ImageTar operator, ImageTar sidecar) {
                         .copyWithTag(commit, Files.createDirectory(scratch.resolve("sidecar"))));
     }
 
+    void loadInto(Installation installation) {
+        installation.load(operator.file());
+        installation.load(sidecar.file());
+    }
+
     /** Returns the chart's values that select these images, as for {@code --set-string}. */
     String imageValues() {
         return "operator.image.tag=" + operator.tag() + ",sidecar.image.tag=" + sidecar.tag();
