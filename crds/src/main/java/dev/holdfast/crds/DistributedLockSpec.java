@@ -233,9 +233,8 @@ public record DistributedLockSpec(
         @Nullable
         Duration handOverTimeout,
 
-        // Shards locks use this field instead of handOverTimeout, so that they stay editable after a rollback. The CRD
-        // of an earlier release rejects every edit of a Shards lock that has handOverTimeout, but simply prunes a field
-        // that it does not know.
+        // This is a separate field because it limits something else: one round of one shard, not the stopping of a
+        // leader. Stored locks have it, and the chart recognizes a supported CRD by it.
         @JsonPropertyDescription(
                 "How long the hand-over of a shard waits for the shard's current round, which is one call"
                         + " of your work function. From 10s to 24h. The default is 30s. Set it above your longest"
@@ -339,28 +338,34 @@ public record DistributedLockSpec(
     }
 
     public enum ReadinessGate {
-        Off,
+        /** Pods get no readiness gate. */
+        Disabled,
         /** Only the holder's pod is Ready. */
         Holder,
-        /** An alias of {@link #Off} that needs no quotes in YAML. {@link Exposure} normalizes it to {@code Off}. */
-        Disabled
+        /**
+         * A spelling that stored locks and their manifests have.
+         *
+         * @deprecated {@link Exposure} reads it as {@link #Disabled}, so no spec returns it
+         */
+        @Deprecated
+        Off
     }
 
     @JsonInclude(JsonInclude.Include.NON_NULL)
     public record Exposure(
             @JsonPropertyDescription(
                     "Holder: pods get a readiness gate, and only holders are Ready. Disabled: pods get no"
-                            + " readiness gate. \"Off\" is the older name of Disabled.")
-            @Default("Off")
+                            + " readiness gate.")
+            @Default("Disabled")
             ReadinessGate readinessGate,
 
             @JsonPropertyDescription("A Service whose only endpoints are holders.") @Nullable
             HolderService service) {
-        public static final Exposure NONE = new Exposure(ReadinessGate.Off, null);
+        public static final Exposure NONE = new Exposure(ReadinessGate.Disabled, null);
 
         public Exposure {
-            readinessGate = readinessGate == null || readinessGate == ReadinessGate.Disabled
-                    ? ReadinessGate.Off
+            readinessGate = readinessGate == null || readinessGate == ReadinessGate.Off
+                    ? ReadinessGate.Disabled
                     : readinessGate;
         }
     }

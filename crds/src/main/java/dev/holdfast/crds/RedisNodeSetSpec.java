@@ -58,7 +58,7 @@ public record RedisNodeSetSpec(
 
         @JsonPropertyDescription("The image of the Redis nodes. Valkey, or Redis 6.2 or later. If you use Redis for the"
                 + " default node set, named cluster, it must be version 7 or later.")
-        @Default(QUALIFIED_DEFAULT_IMAGE)
+        @Default(DEFAULT_IMAGE)
         @Size(min = 1, max = 512)
         String image,
 
@@ -91,7 +91,7 @@ public record RedisNodeSetSpec(
         Resources resources,
 
         @JsonPropertyDescription(TLS_DESCRIPTION)
-        @Default("Off")
+        @Default("Disabled")
         @ValidationRule(
                 value = "(self in ['Enabled', 'On']) == (oldSelf in ['Enabled', 'On'])",
                 message =
@@ -174,7 +174,7 @@ public record RedisNodeSetSpec(
             "(has(self.external.nodes) && self.external.nodes.exists(n, self.external.nodes[n].run))";
 
     private static final String TLS_DESCRIPTION =
-            "Whether connections to the Redis nodes use TLS: Enabled or Disabled. \"On\" and \"Off\" are their older names.";
+            "Whether connections to the Redis nodes use TLS: Enabled or Disabled.";
 
     /**
      * A CEL suffix that limits a quantity's digits and exponent. It is checked first, because
@@ -194,15 +194,12 @@ public record RedisNodeSetSpec(
      */
     public static final List<Integer> NODE_COUNTS = List.of(1, 3, 5, 7, 9);
 
-    /** The name of the default image on Docker Hub, without the registry. */
-    public static final String DEFAULT_IMAGE = "valkey/valkey:8.1-alpine";
-
     /**
      * The default Redis image, including its registry. CRI-O rejects an image name without a registry if it is
-     * configured with several search registries. To upgrade the default image, change this constant, because
-     * {@link #DEFAULT_IMAGE} is public API and must keep its value.
+     * configured with several search registries. The API server stores the default in each new set, so changing it
+     * replaces no running Redis pod.
      */
-    private static final String QUALIFIED_DEFAULT_IMAGE = "docker.io/" + DEFAULT_IMAGE;
+    public static final String DEFAULT_IMAGE = "docker.io/valkey/valkey:8.1-alpine";
 
     public static final Duration DEFAULT_MAX_LEASE = Duration.ofSeconds(60);
 
@@ -210,7 +207,7 @@ public record RedisNodeSetSpec(
     public RedisNodeSetSpec {
         nodes = nodes == 0 ? NODES : nodes;
         pods = pods == 0 ? PODS : pods;
-        image = image == null ? QUALIFIED_DEFAULT_IMAGE : image;
+        image = image == null ? DEFAULT_IMAGE : image;
         maxLeaseDuration = maxLeaseDuration == null ? DEFAULT_MAX_LEASE : maxLeaseDuration;
         tls = Tls.normalize(tls);
         imagePullSecrets = imagePullSecrets == null ? List.of() : List.copyOf(imagePullSecrets);
@@ -234,12 +231,12 @@ public record RedisNodeSetSpec(
         return new RedisNodeSetSpec(
                 nodes,
                 PODS,
-                QUALIFIED_DEFAULT_IMAGE,
+                DEFAULT_IMAGE,
                 List.of(),
                 maxLeaseDuration,
                 null,
                 Resources.NONE,
-                Tls.Off,
+                Tls.Disabled,
                 Scheduling.NONE,
                 null,
                 Map.of(),
@@ -252,18 +249,27 @@ public record RedisNodeSetSpec(
             @JsonPropertyDescription("The Secret's name.") @Required @Size(min = 1, max = 253)
             String name) {}
 
-    /**
-     * Whether connections use TLS. Users write {@code Enabled} or {@code Disabled}, which need no quotes in YAML. A
-     * spec normalizes them to {@code On} and {@code Off}, which every operator version can read.
-     */
+    /** Whether connections use TLS. */
     public enum Tls {
-        Off,
-        On,
         Disabled,
-        Enabled;
+        Enabled,
+        /**
+         * A spelling that stored node sets and their manifests have.
+         *
+         * @deprecated a spec reads it as {@link #Disabled}, and never returns it
+         */
+        @Deprecated
+        Off,
+        /**
+         * A spelling that stored node sets and their manifests have.
+         *
+         * @deprecated a spec reads it as {@link #Enabled}, and never returns it
+         */
+        @Deprecated
+        On;
 
         private static Tls normalize(@Nullable Tls written) {
-            return written == On || written == Enabled ? On : Off;
+            return written == On || written == Enabled ? Enabled : Disabled;
         }
     }
 
@@ -439,7 +445,7 @@ public record RedisNodeSetSpec(
             @Nullable
             String credentialsSecret,
 
-            @JsonPropertyDescription(TLS_DESCRIPTION) @Default("Off")
+            @JsonPropertyDescription(TLS_DESCRIPTION) @Default("Disabled")
             Tls tls,
 
             @JsonPropertyDescription(

@@ -33,6 +33,9 @@ final class ResourcesPage {
     /** Lists whose entries the header describes. */
     private static final Set<String> LISTS_DESCRIBED_IN_HEADER = Set.of("conditions", "tolerations", "holders");
 
+    /** Values that the API server accepts only because stored resources and their manifests have them. */
+    private static final Set<String> UNDOCUMENTED_SPELLINGS = Set.of("On", "Off");
+
     /** The part of a rule's message that describes valid values. */
     private static final Pattern CONSTRAINT_PATTERN = Pattern.compile("(?<=must be )[^;]+|never changes");
 
@@ -109,6 +112,7 @@ final class ResourcesPage {
         }
         if (field.getEnum() != null && !field.getEnum().isEmpty()) {
             return field.getEnum().stream()
+                    .filter(value -> !UNDOCUMENTED_SPELLINGS.contains(value.asText()))
                     .map(value -> '`' + value.asText() + '`')
                     .collect(Collectors.joining(", "));
         }

@@ -82,7 +82,7 @@ class ClusterNodeSetTest {
 
         assertThat(refused.getMessage())
                 .contains("clusterNodeSet.tls (", "clusterNodeSet.storage (", "clusterNodeSet.podLabels (");
-        assertThat(spec().tls()).isEqualTo(Tls.On);
+        assertThat(spec().tls()).isEqualTo(Tls.Enabled);
         assertThat(spec().storage()).isNotNull();
         assertThat(spec().podLabels()).isEqualTo(Map.of("team", "a"));
         assertThat(spec().pods()).isEqualTo(RedisNodeSetSpec.PODS);
@@ -121,7 +121,7 @@ class ClusterNodeSetTest {
             server.client().resource(system.nodeSet("cluster")).delete();
             leader.applyClusterNodeSet();
             leader.start();
-            assertThat(spec().tls()).isEqualTo(Tls.On);
+            assertThat(spec().tls()).isEqualTo(Tls.Enabled);
             assertThat(awaitCondition().getStatus()).isEqualTo("True");
         }
     }

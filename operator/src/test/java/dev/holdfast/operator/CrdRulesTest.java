@@ -55,7 +55,7 @@ class CrdRulesTest {
         assertThat(lock.getSpec().leaseDuration()).isEqualTo(Duration.ofSeconds(10));
         assertThat(lock.getSpec().lockDelay()).isZero();
         assertThat(lock.getSpec().maxHold()).isNull();
-        assertThat(lock.getSpec().exposure().readinessGate()).isEqualTo(ReadinessGate.Off);
+        assertThat(lock.getSpec().exposure().readinessGate()).isEqualTo(ReadinessGate.Disabled);
     }
 
     @Test
@@ -280,10 +280,11 @@ class CrdRulesTest {
                 .hasMessageContaining(message);
     }
 
-    /** In both directions, because a rollback needs the older word. */
+    /** In both directions, because Git may apply a manifest with either word. */
     @ParameterizedTest
     @CsvSource({"Enabled, On", "Disabled, Off"})
-    void tlsMayChangeToItsOtherName(String word, RedisNodeSetSpec.Tls older, KubernetesClient client) {
+    void tlsMayChangeToItsOtherName(RedisNodeSetSpec.Tls tls, String older, KubernetesClient client) {
+        String word = tls.name();
         String name = word.toLowerCase(Locale.ROOT);
         for (String written : List.of(word, "'" + older + "'", word)) {
             apply(
@@ -294,21 +295,21 @@ class CrdRulesTest {
 
             RedisNodeSetSpec read =
                     new TestNamespace(client, "default").nodeSet(name).getSpec();
-            assertThat(read.tls()).isEqualTo(older);
-            assertThat(requireNonNull(read.external()).tls()).isEqualTo(older);
+            assertThat(read.tls()).isEqualTo(tls);
+            assertThat(requireNonNull(read.external()).tls()).isEqualTo(tls);
         }
     }
 
     @Test
-    void aDisabledReadinessGateIsOff(KubernetesClient client) {
-        apply(client, "DistributedLock", "no-gate", "{mode: Mutex, exposure: {readinessGate: Disabled}}");
+    void aReadinessGateThatIsOffIsDisabled(KubernetesClient client) {
+        apply(client, "DistributedLock", "no-gate", "{mode: Mutex, exposure: {readinessGate: 'Off'}}");
 
         assertThat(new TestNamespace(client, "default")
                         .lock("no-gate")
                         .getSpec()
                         .exposure()
                         .readinessGate())
-                .isEqualTo(ReadinessGate.Off);
+                .isEqualTo(ReadinessGate.Disabled);
     }
 
     @Test

@@ -91,7 +91,7 @@ public record NodeSetNames(String setName, String namespace) {
     /** Whether a set's Redis nodes use TLS. */
     public static boolean usesTls(RedisNodeSet nodeSet) {
         External external = nodeSet.getSpec().external();
-        return (external == null ? nodeSet.getSpec().tls() : external.tls()) == Tls.On;
+        return (external == null ? nodeSet.getSpec().tls() : external.tls()) == Tls.Enabled;
     }
 
     /** Returns the names of the Kubernetes clusters that share a set; empty if only one cluster uses it. */

@@ -235,7 +235,7 @@ final class SidecarVolumes {
         }
 
         private static CredentialFiles of(String nodeSet, String secret, Tls tls, boolean isOptional) {
-            List<String> files = tls == Tls.On
+            List<String> files = tls == Tls.Enabled
                     ? List.of(SidecarFiles.USERNAME, SidecarFiles.PASSWORD, SidecarFiles.NODE_AUTHORITY)
                     : USERNAME_AND_PASSWORD_FILES;
             return new CredentialFiles(nodeSet, secret, files, isOptional);

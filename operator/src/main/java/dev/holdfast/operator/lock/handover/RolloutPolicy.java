@@ -44,7 +44,7 @@ final class RolloutPolicy implements HandoverPolicy {
     private static boolean needsHandoverBeforeOldPodStops(Succession succession, RankedPod pod) {
         Exposure exposure = succession.spec().exposure();
         return LockHolders.runsUnderHoldfastRun(succession.pods().lockName(), pod.pod())
-                || exposure.readinessGate() != ReadinessGate.Off
+                || exposure.readinessGate() != ReadinessGate.Disabled
                 || exposure.service() != null;
     }
 
@@ -55,7 +55,7 @@ final class RolloutPolicy implements HandoverPolicy {
      */
     private static boolean shouldWaitForNewPodToRequestLock(Succession succession, RankedPod pod, RankedPod holder) {
         String lock = succession.pods().lockName();
-        return succession.spec().exposure().readinessGate() == ReadinessGate.Off
+        return succession.spec().exposure().readinessGate() == ReadinessGate.Disabled
                 && LockHolders.conditionMessage(lock, holder.pod()).has(Flag.ASKING)
                 && LockHolders.conditionMessage(lock, pod.pod()).has(Flag.NEVER_ASKED);
     }

@@ -63,7 +63,7 @@ record LocalNode(RedisNodeSet set, String name, int nodeIndex, NamedNode nodeSpe
                 spec.maxLeaseDuration(),
                 spec.storage(),
                 spec.resources(),
-                NodeSetNames.usesTls(set) ? Tls.On : Tls.Off,
+                NodeSetNames.usesTls(set) ? Tls.Enabled : Tls.Disabled,
                 spec.scheduling(),
                 null,
                 spec.podLabels(),

@@ -277,7 +277,7 @@ public final class NodeSetResources {
                 DEFAULT_RESOURCE_REQUESTS, spec.resources().requests()));
         resources.setLimits(RedisConfiguration.resourceLimits(spec));
         redis.setResources(resources);
-        if (spec.tls() == Tls.On) {
+        if (spec.tls() == Tls.Enabled) {
             redis.getReadinessProbe().setPeriodSeconds(TLS_PROBE_PERIOD_SECONDS);
         }
     }

@@ -53,7 +53,7 @@ public final class RedisConfiguration {
 
     public static String render(RedisNodeSetSpec spec) {
         List<String> lines = new ArrayList<>(SharedNodes.SETTINGS);
-        lines.addAll(spec.tls() == Tls.On ? tlsDirectives() : List.of("port " + NodeSetNames.REDIS_PORT));
+        lines.addAll(spec.tls() == Tls.Enabled ? tlsDirectives() : List.of("port " + NodeSetNames.REDIS_PORT));
         // Without storage, Redis writes nothing, and uses this directory only to load its functions.
         lines.add("dir " + (spec.storage() == null ? CONFIG_DIRECTORY : "/data"));
         lines.add("appendonly " + (spec.storage() == null ? "no" : "yes"));

@@ -127,7 +127,7 @@ class RedisNodeClientTest {
                         set.getMetadata().getUid(),
                         List.of(NodeUser.hash(SIDECAR.password())))),
                 "",
-                tls == Tls.Off
+                tls == Tls.Disabled
                         ? Optional.empty()
                         : Optional.of(new NodeFiles.Tls(
                                 CertificateRenewal.renewIfDue(
@@ -181,8 +181,8 @@ class RedisNodeClientTest {
     @ParameterizedTest
     @MethodSource("servers")
     void anEmptyNodeVotesAgainWithoutAnySidecar(Path server) throws Exception {
-        RedisNodeSet set = set(Tls.On, Optional.empty());
-        NodeFiles secrets = secrets(set, Tls.On);
+        RedisNodeSet set = set(Tls.Enabled, Optional.empty());
+        NodeFiles secrets = secrets(set, Tls.Enabled);
         Credentials login = secrets.credentials();
         Map<String, byte[]> files = files(set, secrets);
         try (ConfiguredRedis node = new ConfiguredRedis(server, files);
@@ -212,7 +212,7 @@ class RedisNodeClientTest {
             List<String> endpoints =
                     servers.set().nodes().stream().map(Endpoint::toString).toList();
             RedisNodeSet set =
-                    set(Tls.Off, Optional.of(new External(endpoints, null, Tls.Off, List.of(), null, Map.of())));
+                    set(Tls.Disabled, Optional.of(new External(endpoints, null, Tls.Disabled, List.of(), null, Map.of())));
             assertThat(NodeSetResolution.ready(set, "uid", false, 3).nodes().external())
                     .isTrue();
 
@@ -237,8 +237,8 @@ class RedisNodeClientTest {
     @ParameterizedTest
     @MethodSource("servers")
     void aNodeVotesAgainForHundredsOfNodeSetsAtOnce(Path server) throws Exception {
-        RedisNodeSet set = set(Tls.Off, Optional.empty());
-        NodeFiles secrets = secrets(set, Tls.Off);
+        RedisNodeSet set = set(Tls.Disabled, Optional.empty());
+        NodeFiles secrets = secrets(set, Tls.Disabled);
         Credentials login = secrets.credentials();
         Set<String> uids = IntStream.range(0, 500).mapToObj(i -> "uid-" + i).collect(Collectors.toSet());
         try (ConfiguredRedis node = new ConfiguredRedis(server, files(set, secrets));
@@ -257,8 +257,8 @@ class RedisNodeClientTest {
     void aNodeWithStorageKeepsItsDataWhenItIsKilled(Path server) throws Exception {
         Duration quarantine = Duration.ofMinutes(10);
         Storage storage = new Storage("64Mi", null);
-        RedisNodeSet set = set(Tls.Off, Optional.empty(), quarantine, storage);
-        NodeFiles secrets = secrets(set, Tls.Off);
+        RedisNodeSet set = set(Tls.Disabled, Optional.empty(), quarantine, storage);
+        NodeFiles secrets = secrets(set, Tls.Disabled);
         Credentials login = secrets.credentials();
         try (ConfiguredRedis node = new ConfiguredRedis(server, files(set, secrets));
                 RedisNodeClient nodes = reaching(node)) {
@@ -280,8 +280,8 @@ class RedisNodeClientTest {
                 .skip(1) // The one from the test library has no functions.
                 .findFirst()
                 .orElseThrow(() -> new TestAbortedException("install Redis 7 or Valkey to run this test"));
-        RedisNodeSet set = set(Tls.Off, Optional.empty(), QUARANTINE, new Storage("64Mi", null));
-        NodeFiles secrets = secrets(set, Tls.Off);
+        RedisNodeSet set = set(Tls.Disabled, Optional.empty(), QUARANTINE, new Storage("64Mi", null));
+        NodeFiles secrets = secrets(set, Tls.Disabled);
         String functions = Base64.getEncoder().encodeToString(Functions.file(new byte[0]));
         try (ConfiguredRedis node =
                 new ConfiguredRedis(server, files(set, secrets.withUsersAndFunctions(secrets.users(), functions)))) {
@@ -311,9 +311,9 @@ class RedisNodeClientTest {
                 RedisNodeClient nodes = new RedisNodeClient()) {
             Thread.ofVirtual().start(() -> answerAll(odd, answer + "\r\n"));
             RedisNodeSet set = set(
-                    Tls.Off,
+                    Tls.Disabled,
                     Optional.of(new External(
-                            List.of("localhost:" + odd.getLocalPort()), null, Tls.Off, List.of(), null, Map.of())));
+                            List.of("localhost:" + odd.getLocalPort()), null, Tls.Disabled, List.of(), null, Map.of())));
 
             Node node = nodes.inspect(set, Credentials.NONE).nodes().getFirst();
 
@@ -340,8 +340,8 @@ class RedisNodeClientTest {
     void oldCredentialsAreNotKeptInMemory() {
         try (RedisNodeClient nodes = new RedisNodeClient()) {
             RedisNodeSet set = set(
-                    Tls.On,
-                    Optional.of(new External(List.of("localhost:1"), "login", Tls.On, List.of(), null, Map.of())));
+                    Tls.Enabled,
+                    Optional.of(new External(List.of("localhost:1"), "login", Tls.Enabled, List.of(), null, Map.of())));
 
             WeakReference<String> replaced = useNodes(nodes, set, "a CA");
             useNodes(nodes, set, "another CA");
@@ -365,7 +365,7 @@ class RedisNodeClientTest {
     void theReasonNamesABadSetting() {
         try (RedisNodeClient nodes = new RedisNodeClient()) {
             RedisNodeSet nowhere = set(
-                    Tls.Off, Optional.of(new External(List.of("no port"), null, Tls.Off, List.of(), null, Map.of())));
+                    Tls.Disabled, Optional.of(new External(List.of("no port"), null, Tls.Disabled, List.of(), null, Map.of())));
             assertThat(nodes.inspect(nowhere, Credentials.NONE)
                             .nodes()
                             .getFirst()
@@ -373,8 +373,8 @@ class RedisNodeClientTest {
                     .contains("no port");
 
             RedisNodeSet untrusted = set(
-                    Tls.On,
-                    Optional.of(new External(List.of("localhost:1"), "login", Tls.On, List.of(), null, Map.of())));
+                    Tls.Enabled,
+                    Optional.of(new External(List.of("localhost:1"), "login", Tls.Enabled, List.of(), null, Map.of())));
             Credentials login = SIDECAR;
             Node first = nodes.inspect(untrusted, login).nodes().getFirst();
             assertThat(first.reason()).contains("there is no ca.crt");
