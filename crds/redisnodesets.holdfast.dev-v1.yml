@@ -203,9 +203,9 @@ spec:
                     - message: "a name has at most 317 characters"
                       rule: "self.all(name, size(name) <= 317)"
                   tls:
-                    default: "Off"
+                    default: "Disabled"
                     description: "Whether connections to the Redis nodes use TLS:\
-                      \ Enabled or Disabled. \"On\" and \"Off\" are their older names."
+                      \ Enabled or Disabled."
                     enum:
                     - "Disabled"
                     - "Enabled"
@@ -487,9 +487,9 @@ spec:
                 - message: "storage never changes; make a new node set"
                   rule: "self == oldSelf"
               tls:
-                default: "Off"
+                default: "Disabled"
                 description: "Whether connections to the Redis nodes use TLS: Enabled\
-                  \ or Disabled. \"On\" and \"Off\" are their older names."
+                  \ or Disabled."
                 enum:
                 - "Disabled"
                 - "Enabled"

@@ -116,10 +116,9 @@ spec:
                   \ for mode Leader."
                 properties:
                   readinessGate:
-                    default: "Off"
+                    default: "Disabled"
                     description: "Holder: pods get a readiness gate, and only holders\
-                      \ are Ready. Disabled: pods get no readiness gate. \"Off\" is\
-                      \ the older name of Disabled."
+                      \ are Ready. Disabled: pods get no readiness gate."
                     enum:
                     - "Disabled"
                     - "Holder"

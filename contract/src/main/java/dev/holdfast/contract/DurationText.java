@@ -149,8 +149,8 @@ public final class DurationText {
     }
 
     /**
-     * Formats a duration as integers with units in descending order, such as {@code 1m30s}. Sidecars and operators of
-     * every version can parse that form.
+     * Formats a duration as integers with units in descending order, such as {@code 1m30s}. Both {@link #ofResource} and the CRDs'
+     * rules accept that form.
      */
     public static String format(Duration duration) {
         if (duration.isZero()) {

@@ -219,7 +219,7 @@ public record LockFile(
     }
 
     /**
-     * Parses a lock file of any version, ignoring unknown fields.
+     * Parses a lock file of any format, ignoring unknown fields.
      *
      * @throws IllegalArgumentException if a field is missing or invalid; the message names it
      */

@@ -25,8 +25,8 @@ public final class SidecarFiles {
     public static final String NODE_AUTHORITY = "ca.crt";
 
     /**
-     * The file with the pod's labels from the downward API, with one {@code key="value"} line each. Older pods do not
-     * have it.
+     * The file with the pod's labels from the downward API, with one {@code key="value"} line each. A pod's volumes never
+     * change, so a pod that was upgraded in place may lack it.
      */
     public static final String LABELS = "labels";
 

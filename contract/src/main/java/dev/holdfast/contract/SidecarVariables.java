@@ -18,7 +18,7 @@ public final class SidecarVariables {
     /** The variable with the pod's uid, which distinguishes it from another pod with the same name. */
     public static final String POD_UID = "HOLDFAST_POD_UID";
 
-    /** The variable with the value of {@link PodContract#INJECT_LABEL}. Older webhooks do not set it. */
+    /** The variable with the value of {@link PodContract#INJECT_LABEL}. A pod that was upgraded in place may lack it. */
     public static final String INJECT_LABEL = "HOLDFAST_INJECT_LABEL";
 
     /** The variable with the port of the sidecar's API on 127.0.0.1. */
@@ -46,8 +46,8 @@ public final class SidecarVariables {
     public static final String LOCKS = "HOLDFAST_LOCKS";
 
     /**
-     * The variable with a directory private to the sidecar, in which it saves leases across restarts. Only older
-     * webhooks set it.
+     * The variable with a directory private to the sidecar, in which it saves leases across restarts. The webhook does not
+     * set it, but a pod that was upgraded in place may have it, with its saved leases.
      */
     public static final String STATE = "HOLDFAST_STATE";
 

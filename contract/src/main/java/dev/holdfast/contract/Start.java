@@ -10,7 +10,7 @@ import java.util.stream.Stream;
 public enum Start {
     /** Start once the sidecar serves requests, whether or not the pod holds its locks. This is the default. */
     Always,
-    /** An alias of {@link #Always}. */
+    /** A spelling of {@link #Always} that stored workloads have. */
     WhenServing,
     /** Start once the pod holds all its locks. The sidecar's startup probe does not pass until then. */
     WhenHeld,

@@ -1,6 +1,6 @@
 /**
- * The names and formats that the operator and the sidecar share. Different versions of both run side by side, so
- * everything here may only be extended, never changed.
+ * The names and formats that the operator and the sidecar share. During an upgrade or a rollback, both run beside those
+ * of the last release, so each must read what the other release writes.
  *
  * <ul>
  *   <li>The operator configures each lock of a sidecar with a {@link dev.holdfast.contract.LockFile}.

@@ -11,7 +11,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 class AnnotationsTest {
 
     @Test
-    void textsAreThoseOfReleasedVersions() {
+    void textsAreThoseOfTheLastRelease() {
         assertThat(new HoldReport(7, 0).annotation()).isEqualTo("7");
         assertThat(new HoldReport(7, 2).annotation()).isEqualTo("7 2");
         assertThat(new HoldReport(7, 0).message("orders")).isEqualTo("holds orders with fencing token 7");

@@ -84,7 +84,7 @@ class DurationOfResourceTest {
     }
 
     @Test
-    void aFractionIsWrittenAsReleasedVersionsReadIt() {
+    void aFractionIsWrittenAsTheLastReleaseReadsIt() {
         for (int i = 0; i < 2_000; i++) {
             long millis = random.nextLong(1L << random.nextInt(1, 40));
 

@@ -108,7 +108,7 @@ class LockFileTest {
     }
 
     @Test
-    void sidecarsThatDoNotKnowClustersFindNoNodesInASharedSet() {
+    void sharedSetListsItsNodesUnderAnotherKey() {
         Optional<Sharing> sharing = Optional.of(new Sharing("fra", List.of("dub", "fra")));
         LockFile.Nodes nodes = new LockFile.Nodes(
                 "eu",
@@ -144,9 +144,8 @@ class LockFileTest {
                 .isFalse();
     }
 
-    /** They refuse an unknown mode. They would ignore a mere field, and lead. */
     @Test
-    void sidecarsThatDoNotKnowShardsFindAnUnknownMode() {
+    void modeShardsNeedsAShardCount() {
         Map<String, Object> json = with("mode", "Shards");
         json.put("shards", 16);
 

@@ -22,7 +22,7 @@ import java.util.stream.LongStream;
 
 /**
  * Records the Operator SDK's metrics for one instance of the reconcile loops. It replaces the SDK's implementation,
- * because the SDK has renamed its metrics, and Holdfast must keep the names that its earlier releases exported.
+ * because the manual lists these names for dashboards and alerts, and they must not change when the SDK renames its own.
  * Thread-safe.
  */
 final class ReconcileMetrics implements Metrics {

@@ -202,7 +202,7 @@ final class RefusedWorkloads {
                     .withName(refusal.name)
                     .get());
         } catch (KubernetesClientException e) {
-            // Tolerate 403: the role of an older chart cannot read Jobs and DaemonSets.
+            // Tolerate 403: an administrator may have narrowed the role, and that must not block other workloads.
             throwUnlessForbidden(e);
             return Optional.empty();
         }

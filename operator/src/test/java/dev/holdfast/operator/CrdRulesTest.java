@@ -226,7 +226,7 @@ class CrdRulesTest {
                   "fd00::2:6379", "[fe80::1%eth0]:6379", "b:06379"]}""");
     }
 
-    /** Released versions stored any text. */
+    /** A stored node set may have any text. */
     @Test
     void aStoredSetWithAWrongEndpointCanBeChangedAndDeleted(KubernetesClient client) {
         String external = "external: {endpoints: ['redis://a']}";

@@ -50,6 +50,8 @@ class GuidesTest {
             "Secret",
             "Service",
             "StatefulSet",
+            // a condition of stored statuses, which the operator only reads
+            "Admitted",
             // values of conditions and Events
             "True",
             "False",

@@ -142,7 +142,7 @@ class MemoryTest {
         system.bringUpNodes("cluster", 3);
     }
 
-    /** With the definition of a released version, which has no limit for {@code targetPort}. */
+    /** Like stored locks from before the CRD limited {@code targetPort}. */
     private void createLocks(KubernetesClient tenant) {
         var definition =
                 admin.apiextensions().v1().customResourceDefinitions().withName("distributedlocks.holdfast.dev");
@@ -190,7 +190,7 @@ class MemoryTest {
         return tenant.raw(api + "/namespaces/" + loud.name() + '/' + kind, "POST", json);
     }
 
-    /** As the administrator, because only the policy of a released version allows it to the pods themselves. */
+    /** As the administrator, because the policy does not allow it to the pods themselves. */
     private void inflatePods() {
         for (int i = 0; i < PODS; i++) {
             admin.pods()

@@ -360,7 +360,7 @@ class PodMistakesTest {
         assertThat(refusal(send(pod))).contains("copied sidecar that does not match");
     }
 
-    /** During an upgrade, a replica of the older operator may still answer. It ignores the annotation. */
+    /** Another webhook may add the annotation after the injection. */
     @Test
     void aPodThatWantsToBeStoppedNeedsASidecarThatKnowsIt() throws IOException {
         assertThat(warnings(send(injected("stop-on-loss")))).isEmpty();

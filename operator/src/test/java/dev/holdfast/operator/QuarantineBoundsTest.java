@@ -208,7 +208,7 @@ class QuarantineBoundsTest {
         });
     }
 
-    /** As an operator of format 3 does it, without a bound. */
+    /** As a user or a restore does it, without raising the bound. */
     private void publishLease(String from, String to) {
         edit(
                 shop,

@@ -31,7 +31,7 @@ import org.junit.jupiter.params.provider.CsvSource;
  * same values and rules as today's, so this test changes only the defaults to upgrade and to roll back.
  */
 @ExtendWith(RealApiServer.class)
-@Tag("thorough")
+@Tag("slice-redis-nodes")
 class StoredOffTest {
 
     private static final String MANIFEST = """
@@ -86,11 +86,16 @@ class StoredOffTest {
                 manifest,
                 spellsOff ? MANIFEST.formatted("tls: 'Off'", "readinessGate: 'Off'") : MANIFEST.formatted("", ""));
         send(command.equals("replace") ? "create" : command);
-        await().atMost(AWAIT_TIMEOUT).until(() -> namespace.list(StatefulSet.class).size() == 3);
+        await().atMost(AWAIT_TIMEOUT)
+                .until(() -> namespace.list(StatefulSet.class).size() == 3);
         List.of(0, 1, 2).forEach(slot -> namespace.makeReady("holdfast-default-" + slot));
         namespace.awaitLock("payments", "Ready", "Ready");
         await().atMost(AWAIT_TIMEOUT)
-                .until(() -> LockFile.ofJson(Json.parseObject(file())).nodeSet().clusterIps().size() == 3);
+                .until(() -> LockFile.ofJson(Json.parseObject(file()))
+                                .nodeSet()
+                                .clusterIps()
+                                .size()
+                        == 3);
         List<Object> before = redisNodesAndFile();
         assertThat(storedSpellings()).containsExactly("Off", "Off", "Off");
 
@@ -122,16 +127,20 @@ class StoredOffTest {
     private List<String> storedSpellings() throws IOException {
         return List.of(
                 kubectl("get redisnodeset default -o jsonpath={.spec.tls}").strip(),
-                kubectl("get redisnodeset shared -o jsonpath={.spec.external.tls}").strip(),
-                kubectl("get distributedlock payments -o jsonpath={.spec.exposure.readinessGate}").strip());
+                kubectl("get redisnodeset shared -o jsonpath={.spec.external.tls}")
+                        .strip(),
+                kubectl("get distributedlock payments -o jsonpath={.spec.exposure.readinessGate}")
+                        .strip());
     }
 
     private void awaitReconciliation() {
         await().atMost(AWAIT_TIMEOUT).untilAsserted(() -> {
             RedisNodeSet set = namespace.nodeSet("default");
             DistributedLock lock = namespace.lock("payments");
-            assertThat(set.getStatus().observedGeneration()).isEqualTo(set.getMetadata().getGeneration());
-            assertThat(lock.getStatus().observedGeneration()).isEqualTo(lock.getMetadata().getGeneration());
+            assertThat(set.getStatus().observedGeneration())
+                    .isEqualTo(set.getMetadata().getGeneration());
+            assertThat(lock.getStatus().observedGeneration())
+                    .isEqualTo(lock.getMetadata().getGeneration());
         });
     }
 
@@ -140,7 +149,11 @@ class StoredOffTest {
     }
 
     private List<Object> redisNodesAndFile() {
-        return List.of(namespace.list(StatefulSet.class).stream().map(StatefulSet::getSpec).toList(), file());
+        return List.of(
+                namespace.list(StatefulSet.class).stream()
+                        .map(StatefulSet::getSpec)
+                        .toList(),
+                file());
     }
 
     private void setDefaults(String value) throws IOException {

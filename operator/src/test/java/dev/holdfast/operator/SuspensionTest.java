@@ -33,7 +33,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
 
 /**
  * Pauses locks on real nodes, with the operator's own rights. The clients of the engine know nothing of {@code suspend},
- * like released sidecars.
+ * like sidecars whose file is late.
  */
 @Tag("slice-operator")
 @Timeout(120)
@@ -290,7 +290,7 @@ class SuspensionTest {
         team.createReadyLock("rows", "{mode: Shards, shards: 64, leaseDuration: 3s}");
         Lock shard = Lock.named("rows", LEASE).shard(63);
         try (Redlock owner = start("rows-1", "rows");
-                Redlock older = start("rows-2", "rows")) {
+                Redlock unaware = start("rows-2", "rows")) {
             Lease lease = ((Acquired) owner.acquire(shard, AWAIT_TIMEOUT)).lease();
             pods.report("rows-1", "rows", "Campaigning", "ready for 8 shards; takes part");
             pods.report("rows-2", "rows", "Campaigning", "takes part");
@@ -309,7 +309,8 @@ class SuspensionTest {
             pods.report("rows-2", "rows", "Campaigning", "ready for 8 shards; takes part");
             cluster.startOperator();
             await().atMost(AWAIT_TIMEOUT)
-                    .until(() -> older.inspect(Lock.named("rows", LEASE), 0).get() instanceof Redlock.Inspection.Kept);
+                    .until(() ->
+                            unaware.inspect(Lock.named("rows", LEASE), 0).get() instanceof Redlock.Inspection.Kept);
             await().during(LEASE)
                     .untilAsserted(() -> assertThat(team.asTeam.configuration("rows"))
                             .containsIgnoringWhitespaces("\"shards\":64", "suspend"));
@@ -327,7 +328,7 @@ class SuspensionTest {
             assertThat(team.asTeam.configuration("rows"))
                     .containsIgnoringWhitespaces("\"shards\":8")
                     .doesNotContain("nextShards");
-            acquire(older, "rows").close();
+            acquire(unaware, "rows").close();
         }
     }
 

@@ -21,9 +21,8 @@ import org.jspecify.annotations.Nullable;
  * Stores the {@link LeaseBounds}, the upper limit on each namespace's lease durations, in the Secret that the pods of
  * the cluster's Redis mount. Reads them without a cache. Thread-safe.
  *
- * <p>That Secret was chosen so that no bound survives a rollback of the operator. An old operator (compatibility format
- * 3 or older) does not raise the bounds when a lock gets a longer lease. But it first overwrites the data of this
- * Secret, which erases the bounds.
+ * <p>An operator that does not maintain the bounds overwrites the data of this Secret, which erases them. That is safe,
+ * because a namespace without a bound gets the full quarantine.
  *
  * <p>Bounds that were restored from a backup may be too low, and are detected in three ways:
  *

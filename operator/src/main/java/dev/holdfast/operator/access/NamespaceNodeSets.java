@@ -333,7 +333,7 @@ public final class NamespaceNodeSets {
     }
 
     /**
-     * Adds this version's Redis functions to a Base64-encoded functions file. Those of older versions stay, because
+     * Adds this version's Redis functions to a Base64-encoded functions file. The libraries that are there stay, because
      * running sidecars call them.
      */
     private static String addRedisFunctionsOfThisVersion(String functionsFileBase64) {

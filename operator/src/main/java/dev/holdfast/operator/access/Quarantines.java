@@ -193,7 +193,7 @@ public final class Quarantines {
      * Returns how long a restarted Redis node must stay in quarantine for one namespace. That is the greater of the
      * namespace's stored lease bound and the quarantine that its current lock configurations need.
      *
-     * <p>The configurations are checked too, because an older operator that has just lost its leadership may have
+     * <p>The configurations are checked too, because a user or a restore from a backup may have
      * written one without raising the bound. They must be read before the bound. If a configuration was replaced before
      * that read, the bound had already been raised to cover it, so the later read of the bound still accounts for its
      * leases.

@@ -32,8 +32,8 @@ record SidecarPassword(
         NodeUser user, Optional<Secret> secret, String password, String rotationRequestId, Instant passwordWrittenAt) {
 
     private static final String ROTATION_REQUEST_ANNOTATION = "holdfast.dev/rotate-credentials";
-    /** The data key under which the earliest operator versions (compatibility format 0) stored the rotation request. */
-    private static final String LEGACY_ROTATION_REQUEST_KEY = "rotation";
+    /** The data key under which a Secret of format 0 stores the rotation request. */
+    private static final String FORMAT_0_ROTATION_REQUEST_KEY = "rotation";
 
     private static final String PASSWORD_SINCE_ANNOTATION = "holdfast.dev/password-since";
     /**
@@ -60,7 +60,7 @@ record SidecarPassword(
     private static String rotationRequestId(Secret secret) {
         return secret.getMetadata().getAnnotations().containsKey(ROTATION_REQUEST_ANNOTATION)
                 ? SecretStore.annotationOrEmpty(secret, ROTATION_REQUEST_ANNOTATION)
-                : SecretStore.decodedValue(secret, LEGACY_ROTATION_REQUEST_KEY);
+                : SecretStore.decodedValue(secret, FORMAT_0_ROTATION_REQUEST_KEY);
     }
 
     /**

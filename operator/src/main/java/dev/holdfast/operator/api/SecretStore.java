@@ -175,8 +175,8 @@ public record SecretStore(
     }
 
     /**
-     * Whether the Secret has a label {@code app.kubernetes.io/instance} that must be removed. Older versions gave every
-     * Secret this label, with the name of its set. A label with any other value was not set by the operator, and stays.
+     * Whether the Secret has a label {@code app.kubernetes.io/instance} that must be removed. A stored Secret may have
+     * it with the name of its set, which makes Argo CD 2 prune the Secret. A label with any other value was not set by the operator, and stays.
      */
     private static boolean hasObsoleteInstanceLabel(Secret found, Secret wanted) {
         Map<String, String> labels = wanted.getMetadata().getLabels();

@@ -272,8 +272,8 @@ final class LockResources {
     }
 
     /**
-     * Whether this is the lock's RoleBinding for sidecars, under its current name or under the legacy name {@code
-     * holdfast-lock-<name>}. Matching the legacy name makes the operator delete that old binding, so that service
+     * Whether this is the lock's RoleBinding for sidecars, under its current name or under {@code
+     * holdfast-lock-<name>}, its name in format 0. Matching that name makes the operator delete that old binding, so that service
      * accounts do not keep a permission that they no longer need.
      */
     static boolean isSidecarBinding(DistributedLock lock, RoleBinding binding) {

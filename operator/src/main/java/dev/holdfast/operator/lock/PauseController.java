@@ -31,7 +31,7 @@ import java.util.stream.Collectors;
 
 /**
  * Pauses and resumes locks. To pause a lock, the operator writes a pause marker into Redis in place of a holder. The
- * Redis nodes then refuse the lock to all pods, so a pause works with sidecars of every version. If the operator's
+ * Redis nodes then refuse the lock to all pods, so a pause works even if the lock's new file is late. If the operator's
  * leader changes, the new one continues from the lock's status and the Redis nodes; only the timeouts start again.
  * Thread-safe for different locks.
  *
@@ -189,7 +189,7 @@ final class PauseController {
 
     /**
      * Whether any holder of a paused lock may release it soon. The operator must then set the pause marker right after
-     * the release, before a sidecar of an older version acquires the lock.
+     * the release, before a sidecar whose file does not show the pause yet acquires the lock.
      *
      * <p>A holder whose containers would keep running without the lock, such as a Job's pod with the start policy
      * {@code WhenHeld}, is never asked to hand over and may keep the lock for hours. For such a holder, the result is
@@ -211,8 +211,9 @@ final class PauseController {
             if (SuspendedCondition.hasLeaseEnded(heldLease, pauseState)) {
                 patches.markPodAsNotHolding(pods.lockName(), heldLease.pod());
             } else if (pauseState.hasQuorum()
-                    // Without a quorum the pause marker cannot be set, so after each hand-over request an older sidecar
-                    // could acquire the lock again. To avoid an endless loop, request a hand-over only once per pod,
+                    // Without a quorum the pause marker cannot be set, so after each hand-over request a sidecar whose
+                    // file is late could acquire the lock again. To avoid an endless loop, request a hand-over only
+                    // once per pod,
                     // and only if no pod campaigns.
                     || (pauseProgress != null
                             && !isAnyPodCampaigning(pods)

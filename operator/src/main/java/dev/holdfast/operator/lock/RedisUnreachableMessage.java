@@ -11,7 +11,7 @@ import java.util.regex.Pattern;
 
 /**
  * Builds the status message for a lock whose Redis nodes have a quorum that none of its sidecars can reach. It uses the
- * connection failures that the sidecars report. Sidecars up to version 0.0.5 report none.
+ * connection failures that the sidecars report.
  */
 final class RedisUnreachableMessage {
 

@@ -126,10 +126,8 @@ final class ShardMigration {
         int wanted = Objects.requireNonNullElse(lock.getSpec().shards(), NO_SHARDS);
         Duration lease = lock.getSpec().leaseDuration();
         if (isSharded && wanted == NO_SHARDS) {
-            // A lock of mode Shards can lack spec.shards, because an older CRD prunes that field whenever anyone writes
-            // the lock.
-            Waiting missing = new Waiting(
-                    "ShardCountMissing", "the lock has lost spec.shards, as in a rollback of Holdfast; apply it again");
+            // A stored lock of mode Shards can lack spec.shards, if it was written under a CRD that pruned that field.
+            Waiting missing = new Waiting("ShardCountMissing", "the lock has lost spec.shards; apply it again");
             return new LockLayout(
                     waitUnlessAlreadyWaiting(nodes, missing),
                     reportedShardCounts(pods).findAny().orElse(NO_SHARDS),
@@ -262,7 +260,7 @@ final class ShardMigration {
 
     /**
      * Whether pods may hold leases of a different duration than the spec has now. This is used if the Secret records no
-     * maximum lease duration, because an older operator wrote it or because it was deleted.
+     * maximum lease duration, because it was stored without that annotation or was deleted.
      */
     private static boolean mayHeldLeaseDurationsDifferFromSpec(
             DistributedLock lock, Optional<Map<?, ?>> file, LockHolders pods) {
@@ -319,7 +317,7 @@ final class ShardMigration {
                 : "the lock keeps " + currentShardCount + " shards until the sidecars of these pods are ready for "
                         + desiredShardCount + ": "
                         + formatPodNames(remainingPods)
-                        + "; if that lasts, they are cut off or of an older version, so upgrade or restart them";
+                        + "; if that lasts, they are cut off from the API server, so check the network or restart them";
     }
 
     private static String modeChangeMessage(DistributedLock lock, List<Pod> remainingPods, Duration lease) {

@@ -10,8 +10,8 @@ import java.util.List;
  * the next step.
  *
  * <ol>
- *   <li>The configuration announces the next count, and each sidecar confirms it. A sidecar of an older version never
- *       confirms it, and the lock then keeps working with the old count.
+ *   <li>The configuration announces the next count, and each sidecar confirms it. The lock keeps working with the old
+ *       count while a confirmation is missing, because that sidecar's file may be late.
  *   <li>The lock is paused until the Redis nodes show that all leases have ended.
  *   <li>One write of the configuration changes the count and ends the pause. The Redis nodes then grant the shards
  *       again.

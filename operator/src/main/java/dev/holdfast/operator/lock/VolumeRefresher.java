@@ -22,7 +22,7 @@ import java.util.regex.Pattern;
  * the pod changes.
  *
  * <p>The kubelet may not have the new Secret yet, so the operator makes several attempts. Their number is limited,
- * because an older sidecar never confirms the change.
+ * because a sidecar that cannot reach the API server never confirms the change.
  */
 record VolumeRefresher(PodPatches patches, Clock wallClock) {
 

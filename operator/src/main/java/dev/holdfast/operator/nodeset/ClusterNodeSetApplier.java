@@ -43,7 +43,7 @@ final class ClusterNodeSetApplier {
     /**
      * The annotation on the node set with a hash of the Helm values that were last applied. Values with the same hash
      * are not applied again, so that users can edit the set. If the API server rejected some fields, their names are
-     * hashed too. The stored hash then differs from the hash of the Helm values, so an operator of any version retries
+     * hashed too. The stored hash then differs from the hash of the Helm values, so the next leader retries
      * those fields.
      */
     private static final String APPLIED_HASH_ANNOTATION = "holdfast.dev/applied";

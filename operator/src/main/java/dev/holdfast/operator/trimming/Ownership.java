@@ -30,7 +30,7 @@ final class Ownership {
     static boolean isObjectNamedAfterOwner(JsonNode owner, JsonNode resource) {
         String name = name(resource);
         String ownerName = owner.path("name").asText();
-        // The prefix "holdfast-lock-" was used by the earliest operator versions (compatibility format 0).
+        // Stored objects of format 0 have the prefix "holdfast-lock-".
         return isLock(owner)
                 ? name.equals(PodContract.lockObject(ownerName)) || name.equals("holdfast-lock-" + ownerName)
                 : hasKind(owner, RedisNodeSet.KIND) && isNamedAfter(ownerName, NODE_SET_OBJECT_SUFFIX, name);

@@ -257,7 +257,8 @@ final class TrimRules {
     }
 
     private static Resource lockShape() {
-        // Older CRDs allowed a targetPort name of any length. Truncating it to 64 characters changes no outcome: the
+        // A stored lock may have a targetPort name of any length. Truncating it to 64 characters changes no outcome:
+        // the
         // name is still too long for a port, so the API server rejects the Service either way.
         Shape ports = items(20, fields().with(stringPrefix(64), "targetPort").andOtherFields());
         Shape service = fields().with(ports, "ports").andOtherFields();
@@ -493,8 +494,7 @@ final class TrimRules {
                 new Resource(shape.fields(), shape.budgetBytes(), (service, truncatedFields) -> {
                     // A Service that a lock owns but that lacks the component label of a holder Service is never
                     // deleted, so any number of them may exist. Keep only their name, uid and owner, to limit memory.
-                    // They cannot be dropped, because one may be the lock's Service from an early operator version
-                    // (compatibility format 0).
+                    // They cannot be dropped, because one may be the lock's Service as format 0 stored it.
                     if (Ownership.isLock(Ownership.owner(service))
                             && !service.at("/metadata/labels")
                                     .path("app.kubernetes.io/component")

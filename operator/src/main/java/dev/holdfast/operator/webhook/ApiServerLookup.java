@@ -83,8 +83,8 @@ public final class ApiServerLookup implements AdmissionHandler.ClusterLookup {
     }
 
     /**
-     * Runs an API call, and returns a fallback value if it is forbidden. The RBAC roles of an older chart lack these
-     * permissions, and most pods work without them.
+     * Runs an API call, and returns a fallback value if it is forbidden. An administrator may have removed these
+     * permissions from the operator's role, and most pods work without them.
      */
     private static <T> T callOrDefaultIfForbidden(String permission, T fallback, Supplier<T> call) {
         try {

@@ -27,8 +27,8 @@ final class SidecarContainer {
     private SidecarContainer() {}
 
     static Container of(InjectionSettings settings, Start start, PodSpec pod) {
-        // Pass the start mode Immediately as Always, because older sidecar images know only Always and WhenHeld. The
-        // two modes differ only in the container's probes.
+        // Pass the start mode Immediately as Always, because the sidecar behaves the same in both. They differ
+        // only in the container's probes.
         Start sidecarStartMode = start == Start.WhenHeld ? start : Start.Always;
         ContainerBuilder sidecar = new ContainerBuilder(TEMPLATE)
                 .withImage(settings.sidecarImage())
@@ -85,8 +85,7 @@ final class SidecarContainer {
 
     /**
      * Selects the JVM options for a sidecar that runs only elections, in a pod without Mutex locks. It does so by
-     * setting the container's working directory, from which the image chooses its options. Older images ignore the
-     * directory. The options are not passed in an environment variable, because the JVM would then print a log line
+     * setting the container's working directory, from which the image chooses its options. The options are not passed in an environment variable, because the JVM would then print a log line
      * that is not JSON.
      */
     static Container withJvmOptionsForElections(Container sidecar, int electionCount) {

@@ -120,7 +120,7 @@ record SidecarPorts(int apiPort, int healthPort) {
     }
 
     /**
-     * Reads the ports of an existing sidecar. Falls back to the defaults, because the oldest webhook version set no
+     * Reads the ports of an existing sidecar. Falls back to the defaults, because a copy of a stored pod may have no
      * port variables.
      */
     private static SidecarPorts fromContainer(Container sidecar) {

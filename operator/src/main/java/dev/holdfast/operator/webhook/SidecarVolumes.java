@@ -62,8 +62,8 @@ final class SidecarVolumes {
     }
 
     /**
-     * Returns the volume in which a sidecar from an older webhook version saves its leases, if this sidecar mounts it.
-     * A copy of such a pod still needs the volume.
+     * Returns the volume for saved leases that {@code HOLDFAST_STATE} names, if this sidecar mounts it. New pods
+     * do not get it, but a copy of a stored pod still needs it.
      */
     static Optional<Volume> legacyLeaseStateVolume(Container sidecar) {
         return sidecar.getVolumeMounts().stream()

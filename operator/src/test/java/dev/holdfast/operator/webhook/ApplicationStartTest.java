@@ -13,7 +13,6 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** The kubelet starts the application when the sidecar's startup probe passes. */
 class ApplicationStartTest {
 
-    /** Older images refuse every other value but {@code WhenHeld}. */
     private static final EnvVar ALWAYS = new EnvVar("HOLDFAST_START", "Always", null);
 
     private static Container sidecar(@Nullable String annotations) {

@@ -125,8 +125,8 @@ public final class NodeSetResources {
 
     /**
      * Builds an additional ClusterIP Service for each Redis node; see {@link PodContract#clusterIpService}. The
-     * existing headless Services are not given a cluster IP instead, because after a rollback an older operator could
-     * not make them headless again.
+     * headless Service stays, because its name is the node's address in lock files and certificates, and Kubernetes
+     * cannot give it a cluster IP without recreating it. It also leads to the pod without the Service proxy.
      */
     public List<Service> clusterIpServices() {
         List<Service> services = services();

@@ -15,7 +15,7 @@ import java.util.Map;
  * Adds pod template settings that schedule a Redis pod on Linux and opt it out of service meshes, whose proxies its
  * NetworkPolicy would block.
  *
- * <p>Changing the template restarts the pod. A node that an older operator created therefore gets these settings only
+ * <p>Changing the template restarts the pod. A node whose stored template lacks these settings therefore gets them only
  * together with another change.
  */
 final class PodPlatformSettings {

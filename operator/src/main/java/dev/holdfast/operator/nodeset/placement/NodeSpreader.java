@@ -141,8 +141,8 @@ public final class NodeSpreader {
     }
 
     /**
-     * Whether the node's pod template has a rule that keeps Redis pods apart. A pod with the weaker rule of an older
-     * operator is not evicted here. It gets a new template instead, and moves in the rolling update.
+     * Whether the node's pod template has a rule that keeps Redis pods apart. A pod with a weaker {@code LEGACY_}
+     * rule is not evicted here. It gets a new template instead, and moves in the rolling update.
      */
     private static boolean hasPodSeparationRule(List<StatefulSet> nodes, String node) {
         return nodes.stream()

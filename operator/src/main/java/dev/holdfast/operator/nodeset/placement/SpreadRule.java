@@ -17,7 +17,7 @@ import java.util.Optional;
 /**
  * The scheduling constraint in a Redis pod's template that spreads the pods across Kubernetes nodes.
  *
- * <p>Changing the template restarts the pod, so a node that an older operator created keeps its legacy rule until it
+ * <p>Changing the template restarts the pod, so a node whose stored template has a legacy rule keeps it until it
  * needs a different one.
  */
 public enum SpreadRule {

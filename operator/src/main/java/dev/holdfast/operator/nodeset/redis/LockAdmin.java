@@ -99,7 +99,8 @@ public final class LockAdmin {
                         it -> pauseMarkers.advance(
                                 toEngineNodeSet(it, lockNodes), it.resolver(), holders::contains, releaseWaitTimeout));
             } catch (IllegalArgumentException e) {
-                // A Redis address may be invalid, if the node set was created under an older CRD that allowed it.
+                // A Redis address may be invalid, because the CRD checks endpoints only on creation, and not those of a
+                // stored set.
                 return new PauseState(false, false, 0, List.of(), List.of(String.valueOf(e.getMessage())));
             }
             return new PauseState(

@@ -78,7 +78,7 @@ class LockHoldersTest {
                 .isZero();
     }
 
-    /** The first released sidecars write no annotation. */
+    /** A tool may remove the annotation, or revert it. */
     @ParameterizedTest
     @CsvSource({
         "'', holds payments with fencing token 9, 9, 0",

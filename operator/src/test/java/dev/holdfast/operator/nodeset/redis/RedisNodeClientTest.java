@@ -211,8 +211,8 @@ class RedisNodeClientTest {
                 RedisNodeClient nodes = new RedisNodeClient()) {
             List<String> endpoints =
                     servers.set().nodes().stream().map(Endpoint::toString).toList();
-            RedisNodeSet set =
-                    set(Tls.Disabled, Optional.of(new External(endpoints, null, Tls.Disabled, List.of(), null, Map.of())));
+            RedisNodeSet set = set(
+                    Tls.Disabled, Optional.of(new External(endpoints, null, Tls.Disabled, List.of(), null, Map.of())));
             assertThat(NodeSetResolution.ready(set, "uid", false, 3).nodes().external())
                     .isTrue();
 
@@ -313,7 +313,12 @@ class RedisNodeClientTest {
             RedisNodeSet set = set(
                     Tls.Disabled,
                     Optional.of(new External(
-                            List.of("localhost:" + odd.getLocalPort()), null, Tls.Disabled, List.of(), null, Map.of())));
+                            List.of("localhost:" + odd.getLocalPort()),
+                            null,
+                            Tls.Disabled,
+                            List.of(),
+                            null,
+                            Map.of())));
 
             Node node = nodes.inspect(set, Credentials.NONE).nodes().getFirst();
 
@@ -365,7 +370,8 @@ class RedisNodeClientTest {
     void theReasonNamesABadSetting() {
         try (RedisNodeClient nodes = new RedisNodeClient()) {
             RedisNodeSet nowhere = set(
-                    Tls.Disabled, Optional.of(new External(List.of("no port"), null, Tls.Disabled, List.of(), null, Map.of())));
+                    Tls.Disabled,
+                    Optional.of(new External(List.of("no port"), null, Tls.Disabled, List.of(), null, Map.of())));
             assertThat(nodes.inspect(nowhere, Credentials.NONE)
                             .nodes()
                             .getFirst()
