@@ -23,7 +23,7 @@ record BenchmarkOptions(
             "cpu", "The CPU that many locks need",
             "overload", "Overload",
             "pod", "A pod's start and memory",
-            "releases", "The sidecar and its releases",
+            "releases", "The sidecar and its last release",
             "tuning", "The sidecar's Java options",
             "elections", "Overload");
 

@@ -39,7 +39,7 @@ final class Contestants {
                 new LatencyBenchmark(this),
                 new ThroughputBenchmark(this),
                 HttpApiBenchmark.withPeers(this),
-                HttpApiBenchmark.withReleases(this, home),
+                HttpApiBenchmark.withLastRelease(this, home),
                 new ClientOverheadBenchmark(this, home),
                 new CpuContentionBenchmark(this),
                 new HandoverLatencyBenchmark(this),

@@ -8,11 +8,10 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
-import java.util.stream.Stream;
 
 /**
  * Benchmark of acquire and release over the sidecar's HTTP API, compared with the lock library that applications would
- * otherwise use, or with a released sidecar.
+ * otherwise use, or with the sidecar of the last release.
  */
 record HttpApiBenchmark(String name, Contestants allContestants, List<Contestant> contestants) implements Row {
     private static final int CALLERS = 64;
@@ -23,14 +22,9 @@ record HttpApiBenchmark(String name, Contestants allContestants, List<Contestant
     }
 
     /** Ratios to a peer differ between processors, so only this row shows whether a version has become slower. */
-    static HttpApiBenchmark withReleases(Contestants all, Path home) {
-        var released = Stream.of("6b8e1d52", "fe749976", "eaf571bc", "bfff8980", "822b3278")
-                .map(commit -> new ReleasedSidecar(commit, home));
+    static HttpApiBenchmark withLastRelease(Contestants all, Path home) {
         return new HttpApiBenchmark(
-                "releases",
-                all,
-                Stream.concat(Stream.of(all.nodeRedlock, all.overHttp), released)
-                        .toList());
+                "releases", all, List.of(all.nodeRedlock, all.overHttp, ReleasedSidecar.latest(home)));
     }
 
     /** The results of one contestant in one round. */
