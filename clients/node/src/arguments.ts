@@ -10,8 +10,6 @@ export type Arguments<O, W> = [work: W] | [options: O, work: W];
 
 type OptionName = keyof KeyOptions;
 
-const loggedWarnings = new Set<string>();
-
 /** Splits the trailing arguments of the method named `call` into its validated options and its work function. */
 export function parseArguments<W>(call: string, known: OptionName[], rest: Arguments<KeyOptions, W>): [KeyOptions, W] {
   const [options, work] = rest.length === 1 ? [{}, rest[0]] : rest;
@@ -23,18 +21,16 @@ export function parseArguments<W>(call: string, known: OptionName[], rest: Argum
 }
 
 /**
- * Validates and normalizes the options of the method named `call`. An option that is not in `known` only causes a
- * warning, because earlier versions of this package ignored unknown options.
+ * Validates and normalizes the options of the method named `call`. It throws a `TypeError` for an option that is not in
+ * `known`, because a call with a misspelled option would otherwise run with the default.
  */
-export function validateOptions(call: string, known: OptionName[], options: KeyOptions | undefined): KeyOptions {
-  const isObject = typeof options === "object" && options !== null && !("aborted" in options);
-  const ignored = isObject ? Object.keys(options).filter((name) => !known.includes(name as OptionName)) : [];
-  for (const what of isObject || options == null ? ignored.map((name) => `the option ${name}`) : ["its options"]) {
-    const warning = `holdfast: ${call} ignores ${what}; write { ${known.join(", ")} }`;
-    if (!loggedWarnings.has(warning)) console.warn(warning);
-    loggedWarnings.add(warning);
-  }
-  const get = <N extends OptionName>(name: N): KeyOptions[N] | undefined => (known.includes(name) ? options?.[name] : undefined);
+export function validateOptions(call: string, known: OptionName[], given: KeyOptions | undefined): KeyOptions {
+  const options = given ?? {};
+  const advice = `write { ${known.join(", ")} }`;
+  if (typeof options !== "object" || "aborted" in options) throw new TypeError(`${call} takes its options in a plain object; ${advice}`);
+  const unknown = Object.keys(options).find((name) => !known.includes(name as OptionName));
+  if (unknown !== undefined) throw new TypeError(`${call} has no option ${unknown}; ${advice}`);
+  const get = <N extends OptionName>(name: N): KeyOptions[N] | undefined => (known.includes(name) ? options[name] : undefined);
   const [signal, wait, keepFor] = [get("signal"), get("waitMs") ?? 0, get("keepForMs")];
   if (signal && typeof signal.addEventListener !== "function") {
     throw new HoldfastError("signal is no AbortSignal; pass the signal of an AbortController");

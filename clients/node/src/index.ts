@@ -16,8 +16,8 @@ export type { Key, KeyOptions, Lease, OnceOptions, Options, Shard, Work };
  * Runs work in one pod at a time, using the locks of the pod's sidecar. A lock is released when the promise of its work
  * function has settled. A client does not need to be closed, and never uses an HTTP proxy.
  *
- * Every method can reject with the abort reason of its `signal`, with a `NestedError`, or with a `HoldfastError` for an
- * invalid call.
+ * Every method can reject with the abort reason of its `signal`, with a `NestedError`, with a `TypeError` for an option
+ * that it does not have, or with a `HoldfastError` for any other invalid call.
  */
 export class Holdfast {
   readonly #sidecar: Sidecar;

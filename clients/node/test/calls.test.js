@@ -58,22 +58,22 @@ test("a listener that is bound outside the work gets the key after that work", a
   assert.ok((await calls[1]) > token);
 });
 
-test("an unknown option gets one warning", async (t) => {
-  const warn = t.mock.method(console, "warn", () => {});
-  for (const options of [{ wait: 20_000 }, { wait: 1 }, 5000, new AbortController().signal, undefined]) {
-    await client.withKey("orders", "a", options, () => {});
-  }
-  await client.withKeys("orders", ["a"], { keepForMs: 5000 }, () => {});
-  await client.withKey("orders", "a", () => {});
+test("an unknown option is refused, and the call holds nothing", async () => {
+  const { signal } = new AbortController();
+  const ofWithKey = "write { waitMs, ifAvailable, keepForMs, signal }";
+  const calls = [
+    [() => client.withKey("orders", "a", { wait: 20_000 }, assert.fail), `withKey has no option wait; ${ofWithKey}`],
+    [() => client.withKey("orders", "a", 5000, assert.fail), `withKey takes its options in a plain object; ${ofWithKey}`],
+    [() => client.withKey("orders", "a", signal, assert.fail), `withKey takes its options in a plain object; ${ofWithKey}`],
+    [() => client.withKeys("orders", ["a"], { keepForMs: 5000 }, assert.fail), "withKeys has no option keepForMs; write { waitMs, signal }"],
+    [() => client.once("orders", "a", { keepFor: 5000 }, assert.fail), "once has no option keepFor; write { keepForMs, signal }"],
+    [() => client.lead("reports", { singal: signal }, assert.fail), "lead has no option singal; write { signal }"],
+    [() => client.joinShards("outbox", { waitMs: 1 }), "joinShards has no option waitMs; write { signal }"],
+    [() => client.runShards("outbox", { waitMs: 1 }, assert.fail), "runShards has no option waitMs; write { signal }"],
+  ];
+  for (const [call, message] of calls) await assert.rejects(call(), new TypeError(message));
 
-  assert.deepEqual(
-    warn.mock.calls.map((call) => call.arguments[0]),
-    [
-      "holdfast: withKey ignores the option wait; write { waitMs, ifAvailable, keepForMs, signal }",
-      "holdfast: withKey ignores its options; write { waitMs, ifAvailable, keepForMs, signal }",
-      "holdfast: withKeys ignores the option keepForMs; write { waitMs, signal }",
-    ],
-  );
+  for (const options of [undefined, null, {}]) assert.equal(await client.withKey("orders", "a", options, () => "free"), "free");
 });
 
 test("many calls share a signal without a warning of a leak", async (t) => {
