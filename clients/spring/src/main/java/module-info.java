@@ -1,9 +1,8 @@
 /*
  * The starter for Spring Boot.
  *
- * Earlier releases of this jar were automatic modules, which let applications read all other automatic modules. For
- * compatibility, the module keeps that name, stays open to reflection, and transitively requires Holdfast's modules and
- * one of Spring's.
+ * The module is open, because Spring creates its beans by reflection. It transitively requires Holdfast's modules and
+ * one of Spring's automatic modules, so that an application that requires only the starter can read all of them.
  */
 @SuppressWarnings("requires-transitive-automatic")
 open module holdfast.spring.boot.starter {

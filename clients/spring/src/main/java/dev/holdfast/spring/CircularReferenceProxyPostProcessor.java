@@ -27,8 +27,7 @@ import org.springframework.util.ReflectionUtils;
  */
 final class CircularReferenceProxyPostProcessor implements SmartInstantiationAwareBeanPostProcessor, Ordered {
 
-    /** The logger keeps the name from earlier releases, because users may have it in their logging configuration. */
-    private static final Logger LOG = System.getLogger("dev.holdfast.spring.CircularReferences");
+    private static final Logger LOG = System.getLogger(CircularReferenceProxyPostProcessor.class.getName());
 
     private final ConfigurableListableBeanFactory beanFactory;
     private final Map<String, Object> earlyProxiesByBeanName = new ConcurrentHashMap<>();

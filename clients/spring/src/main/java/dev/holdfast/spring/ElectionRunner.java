@@ -20,8 +20,7 @@ import org.springframework.context.SmartLifecycle;
  */
 final class ElectionRunner implements SmartLifecycle {
 
-    /** The logger keeps the name from earlier releases, because users may have it in their logging configuration. */
-    private static final Logger LOG = System.getLogger("dev.holdfast.spring.HoldfastLeaderInitiator");
+    private static final Logger LOG = System.getLogger(HoldfastLeaderInitiator.class.getName());
 
     final String lockName;
     private final Holdfast holdfast;

@@ -27,8 +27,7 @@ import org.springframework.util.ClassUtils;
  */
 final class FirstRunTracker implements SmartInitializingSingleton {
 
-    /** The logger keeps the name from earlier releases, because users may have it in their logging configuration. */
-    private static final Logger LOG = System.getLogger("dev.holdfast.spring.Schedules");
+    private static final Logger LOG = System.getLogger(FirstRunTracker.class.getName());
 
     /**
      * The period of a scheduled task from which a warning is logged. Each rollout restarts the task's schedule, so a

@@ -25,8 +25,7 @@ import org.springframework.util.ReflectionUtils;
 
 /**
  * Warns at startup about uses of {@link LeaderOnly} or {@link Locked} that could lose or duplicate work. It never fails
- * the startup, because earlier releases accepted such applications. Other frameworks are recognized only by their type
- * names.
+ * the startup. Other frameworks are recognized only by their type names.
  */
 final class GuardWarnings implements SmartInitializingSingleton {
 

@@ -15,8 +15,7 @@ import org.springframework.util.ClassUtils;
  */
 final class IgnoredPropertyWarnings implements SmartInitializingSingleton {
 
-    /** The logger keeps the name from earlier releases, because users may have it in their logging configuration. */
-    private static final Logger LOG = System.getLogger("dev.holdfast.spring.MissingBeans");
+    private static final Logger LOG = System.getLogger(IgnoredPropertyWarnings.class.getName());
 
     private static final String LOCK_REGISTRY_CLASS_NAME = "org.springframework.integration.support.locks.LockRegistry";
 

@@ -19,8 +19,7 @@ import org.springframework.core.env.Environment;
  */
 final class LockConfigurationCheck implements SmartInitializingSingleton {
 
-    /** The logger keeps the name from earlier releases, because users may have it in their logging configuration. */
-    private static final Logger LOG = System.getLogger("dev.holdfast.spring.LockCheck");
+    private static final Logger LOG = System.getLogger(LockConfigurationCheck.class.getName());
 
     // The lock states that reveal a lock's mode. Other states, such as Stopping, occur in all modes.
     private static final Set<String> LEADER_MODE_STATES = Set.of("Leading", "Following");

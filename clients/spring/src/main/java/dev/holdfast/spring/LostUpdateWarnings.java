@@ -17,8 +17,7 @@ import org.springframework.transaction.support.TransactionSynchronizationManager
  */
 final class LostUpdateWarnings implements BeanPostProcessor, KeyListener {
 
-    /** The logger keeps the name from earlier releases, because users may have it in their logging configuration. */
-    private static final Logger LOG = System.getLogger("dev.holdfast.spring.KeyWarnings");
+    private static final Logger LOG = System.getLogger(LostUpdateWarnings.class.getName());
 
     private final Set<String> loggedWarnings = ConcurrentHashMap.newKeySet();
 

@@ -41,7 +41,7 @@ class HoldfastAutoConfigurationTest {
 
     @Test
     void unknownPropertyGetsAWarning() {
-        Logger logger = Logger.getLogger("dev.holdfast.spring.MissingBeans");
+        Logger logger = Logger.getLogger(IgnoredPropertyWarnings.class.getName());
         List<Object> reported = new ArrayList<>();
         logger.setFilter(entry -> !reported.add(entry.getParameters()[0]));
         try {

@@ -16,7 +16,7 @@ import javax.tools.ToolProvider;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Version 0.0.5 had only automatic modules, so a program that required the starter could read all others. */
+/** A program that requires only the starter can also read Holdfast's other modules, and those of Spring. */
 class ModulePathTest {
 
     /** As with Maven, optional libraries such as Spring Integration stay on the class path. */
