@@ -22,17 +22,8 @@ const (
 	probeTimeoutSeconds  = 5
 	renewDeadlineSeconds = 10
 
-	// The outage timeout is how long an API server outage must last before the leader resigns in favor of a standby. An
-	// older sidecar cannot report whether a standby exists, so its leader resigns regardless, and may just be elected
-	// again. To make that rarer, each such resignation doubles the timeout, up to maxOutageTimeoutSeconds. The function
-	// Lead starts with initialOutageTimeoutSeconds, and NewManager with renewDeadlineSeconds.
-	initialOutageTimeoutSeconds = 15
-	maxOutageTimeoutSeconds     = 120
-
-	// reelectionWindowSeconds is how long a leader that has resigned during an API server outage may campaign again,
-	// so that the lock does not stay free if there is no standby. A healthy standby would take the lock well within
-	// this time. The window applies only if the sidecar is too old to report whether a standby exists.
-	reelectionWindowSeconds = 10
+	// leadOutageTimeoutSeconds is the outage timeout of the function Lead. NewManager uses renewDeadlineSeconds.
+	leadOutageTimeoutSeconds = 15
 
 	// maxInformerReconnectWaitSeconds limits how long a standby waits after an API server outage before it campaigns
 	// again. The wait lets its informers reconnect, and otherwise lasts twice as long as the outage, which covers an
@@ -49,7 +40,7 @@ const maxProbeURLs = 3
 // API server also loses a Kubernetes Lease, but it could keep renewing a lock in Redis.
 //
 // A standby that cannot use the API server does not campaign. A leader that cannot use it therefore resigns if a
-// standby is waiting. An older sidecar cannot report standbys, so with one the leader always resigns.
+// standby is waiting.
 type apiServerMonitor struct {
 	httpClient *http.Client
 	serverURL  *url.URL
@@ -59,18 +50,9 @@ type apiServerMonitor struct {
 	// timeUnit is one second, except in tests.
 	timeUnit time.Duration
 
-	initialOutageTimeout, maxInformerReconnectWait time.Duration
-
-	// These fields need no mutex, because only one of awaitUsable, awaitCampaignAllowed and
-	// awaitOutageRequiringResignation runs at a time.
-	outageTimeout time.Duration // how long a leader tolerates an unusable API server
-	// resignedWithStandbyUnknown is set when this pod has resigned during an API server outage without knowing whether
-	// a standby can take over, because its sidecar is too old to report that.
-	resignedWithStandbyUnknown bool
-	// reelectionWindowEnd is the time until which this pod may become the leader again even without a usable API
-	// server. It is set after a resignation with resignedWithStandbyUnknown, so that the lock does not stay free if
-	// there is no standby.
-	reelectionWindowEnd time.Time
+	// outageTimeout is how long an API server outage must last before the leader resigns in favor of a standby.
+	outageTimeout            time.Duration
+	maxInformerReconnectWait time.Duration
 
 	mu            sync.Mutex
 	probeURLs     []string      // API server URLs that the controller is authorized to read
@@ -166,20 +148,15 @@ func (a *apiServerMonitor) outageEndedChannel() <-chan struct{} {
 }
 
 // mayStartLeading reports whether this pod may start a term as the leader. That needs a usable API server and fresh
-// informer caches, because stale caches may lack the previous leader's changes. The exception is a pod that has just
-// resigned without knowing whether a standby exists: it may always lead again until reelectionWindowEnd.
+// informer caches, because stale caches may lack the previous leader's changes.
 func (a *apiServerMonitor) mayStartLeading(ctx context.Context) bool {
-	return a.isInReelectionWindow() || (a.checkUsable(ctx) && a.hasFreshCaches())
+	return a.checkUsable(ctx) && a.hasFreshCaches()
 }
 
 func (a *apiServerMonitor) hasFreshCaches() bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return a.downSince.IsZero() && !time.Now().Before(a.cachesFreshAt)
-}
-
-func (a *apiServerMonitor) isInReelectionWindow() bool {
-	return time.Now().Before(a.reelectionWindowEnd)
 }
 
 // awaitUsable blocks until this pod can use the API server or ctx is cancelled.
@@ -190,10 +167,6 @@ func (a *apiServerMonitor) awaitUsable(ctx context.Context) {
 
 // awaitCampaignAllowed blocks until this pod may campaign for the lock or ctx is cancelled.
 func (a *apiServerMonitor) awaitCampaignAllowed(ctx context.Context) {
-	a.reelectionWindowEnd = time.Time{}
-	if a.resignedWithStandbyUnknown {
-		a.resignedWithStandbyUnknown, a.reelectionWindowEnd = false, time.Now().Add(reelectionWindowSeconds*a.timeUnit)
-	}
 	for !a.hasFreshCaches() && !a.mayStartLeading(ctx) && a.sleepPollPeriod(ctx) {
 	}
 }
@@ -204,25 +177,21 @@ func (a *apiServerMonitor) awaitOutageRequiringResignation(ctx context.Context, 
 	// A standby only campaigns while it can use the API server. But when an outage of all pods ends, a standby may
 	// notice that before the leader does. To avoid a needless hand-over, the leader resigns only if its own probe still
 	// fails after it has seen a standby.
-	sawStandby := false
+	sawStandby, hasLoggedRefusal := false, false
 	for lastSuccess := time.Now(); a.sleepPollPeriod(ctx); {
 		if a.checkUsable(ctx) {
-			lastSuccess, a.outageTimeout, sawStandby = time.Now(), a.initialOutageTimeout, false
+			lastSuccess, sawStandby = time.Now(), false
 			continue
 		}
 		if !isClosed(leading) {
-			if a.isInReelectionWindow() {
-				continue
-			}
 			return
 		}
 		hasStandby, err := a.client.HasStandby(ctx, a.lock)
-		isTimedOut := ctx.Err() == nil && time.Since(lastSuccess) >= a.outageTimeout
-		if isTimedOut && errors.Is(err, holdfast.ErrRefused) {
-			a.log.Info("Giving way, because this sidecar is too old to tell whether another pod can use the API server")
-			a.resignedWithStandbyUnknown, a.outageTimeout = true, min(2*a.outageTimeout, maxOutageTimeoutSeconds*a.timeUnit)
-			return
-		} else if isTimedOut && sawStandby && hasStandby {
+		if errors.Is(err, holdfast.ErrRefused) && !hasLoggedRefusal {
+			hasLoggedRefusal = true
+			a.log.Error(err, "This pod keeps leading, because its sidecar does not report whether another pod can use the API server")
+		}
+		if ctx.Err() == nil && time.Since(lastSuccess) >= a.outageTimeout && sawStandby && hasStandby {
 			a.log.Info("Giving way to a pod that can use the API server")
 			return
 		}

@@ -134,8 +134,7 @@ func goInGroup(group *sync.WaitGroup, f func()) {
 }
 
 // logIfMultipleHolders logs an error if this leader's slot is not 0, which means that the lock allows several leaders.
-// Controllers assume that they are the only reconciler. It only logs, because earlier releases accept such a lock, and
-// failing would break their users.
+// Controllers assume that they are the only reconciler.
 func logIfMultipleHolders(log logr.Logger, lease holdfast.Lease) {
 	if lease.Slot() > 0 {
 		log.Error(nil, "Several pods reconcile the same objects, because the lock allows several holders; set holders: 1", "slot", lease.Slot())

@@ -45,7 +45,7 @@ func lead(mgr manager.Manager, client *holdfast.Client, lock string, setup func(
 	}
 	api := &apiServerMonitor{
 		httpClient: mgr.GetHTTPClient(), serverURL: server, client: client, lock: lock, log: log, timeUnit: timeUnit,
-		initialOutageTimeout: initialOutageTimeoutSeconds * timeUnit, outageTimeout: initialOutageTimeoutSeconds * timeUnit, maxInformerReconnectWait: maxInformerReconnectWaitSeconds * timeUnit,
+		outageTimeout: leadOutageTimeoutSeconds * timeUnit, maxInformerReconnectWait: maxInformerReconnectWaitSeconds * timeUnit,
 	}
 	// Probe the API server by listing the resource kinds that the controller has watched successfully, because it is
 	// known to have permission to read them.
@@ -65,13 +65,9 @@ func lead(mgr manager.Manager, client *holdfast.Client, lock string, setup func(
 			if err := e.runTerm(ctx, nextTerm); err != nil || ctx.Err() != nil {
 				return err
 			}
-			// setup may call the API server, so wait until the server is usable. Skip the wait if this pod has resigned
-			// without knowing whether a standby exists: if there is no standby, this pod must lead again during the
-			// outage.
-			if !api.resignedWithStandbyUnknown {
-				if api.awaitUsable(ctx); ctx.Err() != nil {
-					return nil
-				}
+			// setup may call the API server, so wait until the server is usable.
+			if api.awaitUsable(ctx); ctx.Err() != nil {
+				return nil
 			}
 			nextTerm = newTermManager(mgr)
 			if err := setup(nextTerm); err != nil {

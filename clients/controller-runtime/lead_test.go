@@ -17,6 +17,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/go-logr/logr/funcr"
 	holdfastctrl "github.com/holdfast-dev/holdfast/clients/controller-runtime"
 	holdfast "github.com/holdfast-dev/holdfast/clients/go"
 	"github.com/holdfast-dev/holdfast/clients/go/holdfasttest"
@@ -56,7 +57,6 @@ type replica struct {
 	webhookPort     int
 	isCutOff        atomic.Bool
 	failureStatus   int // the status while the pod is cut off
-	hasOldSidecar   bool
 	api             *httptest.Server
 	informerCreated chan bool
 	exits           chan int
@@ -86,19 +86,16 @@ func newReplicaWithLocks(t *testing.T, locks *holdfasttest.Locks) *replica {
 	return r
 }
 
-// startSidecar starts a fake sidecar. With hasOldSidecar, it cannot report whether a standby is waiting.
-func (r *replica) startSidecar() *holdfast.Client {
-	if !r.hasOldSidecar {
-		return r.locks.Pod()
-	}
+// podWithoutStandbyRoute starts a fake sidecar that refuses to report whether a standby is waiting.
+func (r *replica) podWithoutStandbyRoute() *holdfast.Client {
 	sidecar, err := url.Parse(r.locks.URL())
 	r.requireNoError(err)
 	paths := http.NewServeMux()
 	paths.Handle("/", httputil.NewSingleHostReverseProxy(sidecar))
 	paths.Handle("/v1/locks/{lock}/standby", http.NotFoundHandler())
-	old := httptest.NewServer(paths)
-	r.Cleanup(old.Close)
-	return holdfast.NewAt(old.URL)
+	server := httptest.NewServer(paths)
+	r.Cleanup(server.Close)
+	return holdfast.NewAt(server.URL)
 }
 
 // startStandby makes another pod campaign for the lock. The channel receives a value each time that pod is elected.
@@ -142,7 +139,7 @@ func (r *replica) options() ctrl.Options {
 func (r *replica) start(setup func(ctrl.Manager) error) ctrl.Manager {
 	mgr, err := ctrl.NewManager(&rest.Config{Host: r.api.URL}, r.options())
 	r.requireNoError(err)
-	r.requireNoError(holdfastctrl.LeadInTest(mgr, r.startSidecar(), lock, setup, scaledSecond, func(code int) { r.exits <- code }))
+	r.requireNoError(holdfastctrl.LeadInTest(mgr, r.locks.Pod(), lock, setup, scaledSecond, func(code int) { r.exits <- code }))
 	r.run(mgr)
 	return mgr
 }
@@ -506,16 +503,24 @@ func TestStandbyThatLosesItsRightsDoesNotLeadAndItsWatchesWait(t *testing.T) {
 	receive(r, begun)
 }
 
-func TestLeaderWithAnOldSidecarResignsAndLeadsAgainIfNoOtherPodDoes(t *testing.T) {
+func TestLeaderStaysAndLogsOnceIfItsSidecarRefusesToReportStandbys(t *testing.T) {
 	r := newReplica(t)
-	r.hasOldSidecar = true
-	begun, ended := r.startAndTrackTerms()
-	receive(r, begun)
+	options, refusals := r.options(), make(chan bool, 100)
+	options.Logger = funcr.New(func(_, line string) {
+		if strings.Contains(line, "its sidecar does not report") {
+			refusals <- true
+		}
+	}, funcr.Options{})
+	mgr := must(holdfastctrl.NewManagerInTest(&rest.Config{Host: r.api.URL}, r.podWithoutStandbyRoute(), lock, options, scaledSecond, func(int) {}))
+	r.run(mgr)
+	receive(r, mgr.Elected())
 
 	r.isCutOff.Store(true)
 
-	receive(r, ended)
-	receive(r, begun)
+	receive(r, refusals)
+	time.Sleep(15 * scaledSecond)
+	expectNone(r, r.startResult, "the leader has ended")
+	expectNone(r, refusals, "the leader has logged the refusal again")
 }
 
 func TestStandbyWithoutTheAPIServerDoesNotLead(t *testing.T) {

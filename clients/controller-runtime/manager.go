@@ -63,7 +63,7 @@ func newManager(config *rest.Config, client *holdfast.Client, lock string, optio
 		return nil, err
 	}
 	m.log = m.GetLogger().WithValues("lock", lock)
-	m.api = &apiServerMonitor{client: client, lock: lock, log: m.log, timeUnit: timeUnit, initialOutageTimeout: renewDeadlineSeconds * timeUnit, outageTimeout: renewDeadlineSeconds * timeUnit}
+	m.api = &apiServerMonitor{client: client, lock: lock, log: m.log, timeUnit: timeUnit, outageTimeout: renewDeadlineSeconds * timeUnit}
 	installWatchRetryTransport(m.GetHTTPClient(), m.api, func(url.URL) {})
 	config = cmp.Or(options.LeaderElectionConfig, m.GetConfig())
 	if m.api.httpClient, err = rest.HTTPClientFor(config); err != nil {

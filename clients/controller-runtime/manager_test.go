@@ -18,7 +18,7 @@ import (
 func (r *replica) newManager(name string) ctrl.Manager {
 	options := r.options()
 	options.LeaderElectionID = "never-created"
-	mgr, err := holdfastctrl.NewManagerInTest(&rest.Config{Host: r.api.URL}, r.startSidecar(), name, options, scaledSecond, func(code int) { r.exits <- code })
+	mgr, err := holdfastctrl.NewManagerInTest(&rest.Config{Host: r.api.URL}, r.locks.Pod(), name, options, scaledSecond, func(code int) { r.exits <- code })
 	r.requireNoError(err)
 	return mgr
 }
@@ -190,17 +190,5 @@ func TestWatchesOfALeaderWaitForTheEndOfAnOutage(t *testing.T) {
 	r.isCutOff.Store(false)
 	if got := receive(r, status); got != http.StatusOK {
 		t.Errorf("the watch has the status %d", got)
-	}
-}
-
-func TestLeaderWithAnOldSidecarEndsAsWithALease(t *testing.T) {
-	r := newReplica(t)
-	r.hasOldSidecar = true
-	receive(r, r.startManager())
-
-	r.isCutOff.Store(true)
-
-	if err := receive(r, r.startResult); err == nil {
-		t.Error("the manager has returned no error")
 	}
 }
