@@ -115,8 +115,7 @@ func (c *Client) WithKey(ctx context.Context, lock, key string, work func(contex
 // waiting for its release. A crashed holder counts as holding the key until its lease expires. A call made after that
 // expiry waits for up to one lease duration plus the lock's lockDelay, and then acquires the key.
 //
-// With an older sidecar, it may take a third of the lease duration to return ErrHeld. Passing the [Wait] option makes
-// it return [ErrRefused].
+// Passing the [Wait] option makes it return [ErrRefused].
 func (c *Client) TryWithKey(ctx context.Context, lock, key string, work func(context.Context, Lease) error, options ...Option) error {
 	return c.WithKey(ctx, lock, key, work, append(slices.Clip(options), func(r *keyRequest) { r.isTryWithKey = true })...)
 }
@@ -173,12 +172,8 @@ func (c *Client) runWithKeys(ctx context.Context, lock string, names []string, k
 	if outer, ok := ctx.Value(innermostKeyContextKey{c.url}).(*term); ok {
 		k.holdsOtherKey = outer.validFor() > 0
 	}
-	acquire := c.acquireWithRetries
-	if k.isTryWithKey {
-		acquire = c.tryAcquire
-	}
 	limiter := limiterFor(c.url)
-	o := limiter.acquire(ctx, k, acquire)
+	o := limiter.acquire(ctx, k, c.acquireWithRetries)
 	if o.err != nil {
 		limiter.warnIfWaitConsumedDeadline(ctx, k, o)
 		return o.err
@@ -256,42 +251,6 @@ func (k keyRequest) retryDeadline() time.Duration {
 	return k.startedAt + min(max(k.maxWait, requestTimeout), forever/2)
 }
 
-// tryAcquire implements TryWithKey: it acquires a key only if it is free or its holder has crashed. An older sidecar
-// has no such request, so tryAcquire then combines two other requests to the same effect.
-func (c *Client) tryAcquire(ctx context.Context, k keyRequest) (*term, response, error) {
-	k.WaitFor = "overdue"
-	t, r, err := c.acquireWithRetries(ctx, k)
-	if r.status != http.StatusBadRequest {
-		return t, r, err
-	}
-	// The sidecar is too old for waitFor "overdue", which waits only if the holder's lease has expired. Fall back for
-	// this call only, because the sidecar may be upgraded at any time.
-	k.Wait, k.WaitFor = "0ms", ""
-	for begun := time.Now(); ; sleep(ctx, rand.N(retryDelay), nil) {
-		t, r, err = c.acquireWithRetries(ctx, k)
-		if !errors.Is(err, ErrHeld) || r.KeptForMs > 0 {
-			return t, r, err
-		}
-		if string(r.Holder) != "null" {
-			break
-		}
-		// A "key is held" response (409) whose holder is null means that competing callers each got only a minority of
-		// the Redis nodes. Retry, or else all of them could give up on a free key.
-		if time.Since(begun) >= requestTimeout {
-			return nil, r, err
-		}
-	}
-	held, expiresAt := err, r.sentAt+time.Duration(r.RetryAfterMs)*time.Millisecond
-	k.Wait, k.WaitFor = "", "vanished"
-	if t, r, err = c.acquireWithRetries(ctx, k); err == nil && clock.Now() < expiresAt {
-		// The key was granted before the previous holder's lease could expire, so that holder was alive and has
-		// released it. TryWithKey must fail if it finds a live holder, so give the key back.
-		c.release(t, r.releaseRequest())
-		return nil, r, held
-	}
-	return t, r, err
-}
-
 // acquireWithRetries sends acquire requests until the keys are granted, the wait is over, or the retry deadline passes.
 // If ctx is cancelled while a request has no response, it cancels that request in the background.
 func (c *Client) acquireWithRetries(ctx context.Context, k keyRequest) (*term, response, error) {
@@ -308,6 +267,7 @@ func (c *Client) acquireWithRetries(ctx context.Context, k keyRequest) (*term, r
 			k.RequestID = strconv.FormatUint(rand.Uint64(), 36) + strconv.FormatUint(rand.Uint64(), 36)
 			switch {
 			case k.isTryWithKey:
+				k.WaitFor = "overdue" // Wait only if the holder's lease has expired.
 			case k.isNonWaitingRequest:
 				k.Wait, left = "0ms", 0
 			case k.waitsOnlyForRenewalOrRelease():
@@ -370,11 +330,6 @@ func (k keyRequest) withoutWaitFields() keyRequest {
 func (c *Client) cancelRequest(k keyRequest) {
 	ctx, header := context.Background(), http.Header{"Holdfast-Cancel": {"true"}}
 	r, _ := c.sendWithTimeout(ctx, requestTimeout, request{method: http.MethodPost, path: k.path, body: k.withoutWaitFields(), header: header})
-	// An older sidecar ignores Holdfast-Cancel, and rejects the request as a duplicate. Resend the original request,
-	// which returns its lease immediately if it has one, so that the lease can be released.
-	if r.isDuplicateRequest() {
-		r, _ = c.sendWithTimeout(ctx, time.Second, request{method: http.MethodPost, path: k.path, body: k})
-	}
 	if r.LeaseID != "" {
 		_, _ = c.sendWithTimeout(ctx, requestTimeout, r.releaseRequest())
 	}

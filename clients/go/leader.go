@@ -1,7 +1,6 @@
 package holdfast
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -14,6 +13,11 @@ import (
 // minExpectedLeaderWorkDuration is the run time below which a leader's work function causes a warning. Such a
 // function has probably started a background task and returned, which gives up the leadership.
 const minExpectedLeaderWorkDuration = time.Second
+
+// campaignQuery is the query of a standby's poll. The sidecar responds to a worker at once, whatever the query. But with
+// "until", a lock of mode Shards rejects the poll, instead of moving shards to a caller that will never work on them.
+// The timeout keeps a sidecar that ignores worker IDs from delaying its response, and so its refusal.
+const campaignQuery = "?until=held&timeout=1ms"
 
 // Lead campaigns for a lock of mode Leader, and runs work each time this call becomes the leader. Among all processes
 // in all pods that call it, one leads. After a hand-over or a lost lease, Lead campaigns again. It keeps retrying while
@@ -29,14 +33,12 @@ func (c *Client) Lead(ctx context.Context, lock string, work func(context.Contex
 	defer w.close()
 	w.joinBatcher()
 	for {
-		// With until=held, an older sidecar responds only when this pod leads, or after 30 seconds. A current one
-		// responds immediately.
-		r, err := w.pollWithRetry(ctx, "Leader", 30*time.Second+requestTimeout, "?until=held&timeout=30s")
+		r, err := w.pollWithRetry(ctx, "Leader", campaignQuery)
 		if err != nil {
 			return err
 		}
 		if r.FencingToken == 0 {
-			sleep(ctx, cmp.Or(w.pollAfter(), retryDelay), w.stateChanged)
+			sleep(ctx, w.pollAfter(), w.stateChanged)
 		} else if isDone, err := w.runLeaderTerm(ctx, r, work); isDone {
 			return err
 		} else {
@@ -46,8 +48,7 @@ func (c *Client) Lead(ctx context.Context, lock string, work func(context.Contex
 }
 
 // HasStandby reports whether this pod is the leader and another pod that is able to work is waiting for the lock. A
-// leader that cannot do its work can use this to decide whether resigning would help. HasStandby returns [ErrRefused]
-// if the sidecar is too old to support it.
+// leader that cannot do its work can use this to decide whether resigning would help.
 func (c *Client) HasStandby(ctx context.Context, lock string) (bool, error) {
 	r, err := c.sendWithTimeout(ctx, requestTimeout, request{method: http.MethodGet, path: lockPath(lock) + "/standby"})
 	return r.HasStandby, err
@@ -95,14 +96,13 @@ func (w *worker) runLeaderTerm(ctx context.Context, r response, work func(contex
 }
 
 // pollDuringTerm polls the sidecar to extend the leader's validity until ctx is cancelled. It continues after the work
-// was told to stop, because the polls make a hand-over wait until the work has returned. An older sidecar does not
-// wait, so with one, polling stops when the term is lost.
+// was told to stop, because the polls make a hand-over wait until the work has returned.
 func (w *worker) pollDuringTerm(ctx context.Context, t *term) {
 	for delay := t.refreshInterval(pollsPerLease, w.pollAfter()); ; {
-		if sleep(ctx, delay, w.stateChanged); ctx.Err() != nil || (t.check() != nil && w.pollAfter() == 0) {
+		if sleep(ctx, delay, w.stateChanged); ctx.Err() != nil {
 			return
 		}
-		r, err := w.pollOnce(ctx, requestTimeout, "", t)
+		r, err := w.pollOnce(ctx, "", t)
 		if errors.Is(err, ErrUnavailable) {
 			delay = min(retryDelay, t.refreshInterval(pollsPerLease, 0))
 			continue

@@ -228,7 +228,7 @@ func (t *term) validFor() time.Duration {
 
 const (
 	renewalsPerLease = 3
-	pollsPerLease    = 10 // fallback for older sidecars, whose responses have no pollAfterMs
+	pollsPerLease    = 10 // for the retries of a failed poll, and for holdfast-run, which ignores pollAfterMs
 )
 
 // refreshInterval returns the delay until the next renewal or poll. That is pollAfter, or the lease duration divided by

@@ -24,7 +24,7 @@ type pollBatcher struct {
 	// These fields are guarded by the mutex of batchers.
 	workersByLock              map[string]*worker // by lock name
 	closeStream                context.CancelFunc // closes the shared event stream; nil until a second worker joins
-	isBatchingUnsupported      bool               // set if the sidecar is too old for batched polls
+	isBatchingUnsupported      bool               // set if the sidecar rejects batched polls, as that of holdfasttest does
 	pending                    []*batchedPoll
 	isBatchScheduledOrInFlight bool
 }

@@ -158,7 +158,6 @@ func scenarioResponse(action, leaseID string) *http.Response {
 		"refuse":         {http.StatusConflict, `{"holder": {"pod": "other"}}`},
 		"fail":           {http.StatusServiceUnavailable, `{}`},
 		"confirm-cancel": {http.StatusNoContent, ``},
-		"ignore-cancel":  {http.StatusConflict, `{}`},
 	}[action]
 	return &http.Response{StatusCode: r.status, Body: io.NopCloser(strings.NewReader(r.body))}
 }

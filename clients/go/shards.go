@@ -72,7 +72,7 @@ func (c *Client) RunShards(ctx context.Context, lock string, work func(context.C
 	defer cancel(nil)
 	runner := shardRunner{worker: w, work: work, lastTaskByShard: map[int]*shardTask{}}
 	for ctx.Err() == nil {
-		if r, err := w.pollWithRetry(ctx, "Shards", requestTimeout, "", runner.runningTerms()...); err != nil {
+		if r, err := w.pollWithRetry(ctx, "Shards", "", runner.runningTerms()...); err != nil {
 			cancel(err)
 		} else {
 			runner.applyResponse(ctx, r)
@@ -118,7 +118,7 @@ func (s *shardRunner) runningTerms() (terms []*term) {
 }
 
 func (s *shardRunner) pollInterval() time.Duration {
-	interval := cmp.Or(s.pollAfter(), time.Second)
+	interval := s.pollAfter()
 	for _, task := range s.runningTasks() {
 		interval = min(interval, task.shard.term.refreshInterval(pollsPerLease, s.pollAfter()))
 	}

@@ -56,13 +56,12 @@ type response struct {
 	LeaseID       string           `json:"leaseId"`
 	FencingTokens map[string]int64 `json:"fencingTokens"`
 	Mode          string           `json:"mode"`
-	PollAfterMs   int64            `json:"pollAfterMs"`
+	PollAfterMs   *int64           `json:"pollAfterMs"`
 	ShardCount    int              `json:"of"`
 	Shards        []grant          `json:"shards"`
 	// LeavingShards are being handed over. They are still renewed while their work stops.
 	LeavingShards []grant            `json:"leaving"`
 	KeptForMs     int64              `json:"keptForMs"`
-	RetryAfterMs  int64              `json:"retryAfterMs"`
 	Holder        json.RawMessage    `json:"holder"`
 	HasStandby    bool               `json:"hasStandby"`
 	Detail        string             `json:"detail"`
@@ -76,8 +75,12 @@ type response struct {
 	sentAt time.Duration
 }
 
+// pollAfter returns the delay that the sidecar requests before the next poll or renewal, or 0 if it requests none.
 func (r response) pollAfter() time.Duration {
-	return time.Duration(r.PollAfterMs) * time.Millisecond
+	if r.PollAfterMs == nil {
+		return 0
+	}
+	return time.Duration(*r.PollAfterMs) * time.Millisecond
 }
 
 func lockPath(lock string) string {
@@ -135,7 +138,7 @@ func (c *Client) send(ctx context.Context, r request) (response, error) {
 		return result, fmt.Errorf("%w: the response of %s is not that of a sidecar; check the URL and the lock's name", ErrRefused, c.url)
 	case status < 300 || status == http.StatusConflict || status == http.StatusGone:
 		return result, nil
-	case result.Code == "NoSuchPath" || strings.HasPrefix(result.Detail, "no such path"): // Sidecars up to 0.0.4 send no code.
+	case result.Code == "NoSuchPath":
 		return result, fmt.Errorf("%w: the sidecar is too old for this call; upgrade Holdfast, and restart the pod", ErrRefused)
 	}
 	return result, fmt.Errorf("%w: %s", ErrRefused, result.Detail)

@@ -29,14 +29,12 @@ func TestOnlyAMissingSidecarIsBlamedOnTheLabel(t *testing.T) {
 }
 
 func TestAMissingRouteIsBlamedOnTheSidecarsVersion(t *testing.T) {
-	for _, problem := range []string{`{"code":"NoSuchPath","detail":"any words"}`, `{"detail":"no such path; there are"}`} {
-		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-			http.Error(w, problem, http.StatusNotFound)
-		}))
-		_, err := NewAt(server.URL).send(context.Background(), request{method: http.MethodGet, path: "/"})
-		server.Close()
-		if err == nil || !strings.Contains(err.Error(), "too old") {
-			t.Errorf("got %v for %s", err, problem)
-		}
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		http.Error(w, `{"code":"NoSuchPath","detail":"any words"}`, http.StatusNotFound)
+	}))
+	defer server.Close()
+	_, err := NewAt(server.URL).send(context.Background(), request{method: http.MethodGet, path: "/"})
+	if err == nil || !strings.Contains(err.Error(), "too old") {
+		t.Errorf("got %v", err)
 	}
 }

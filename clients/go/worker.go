@@ -3,7 +3,6 @@ package holdfast
 import (
 	"context"
 	"fmt"
-	"log/slog"
 	"math/rand/v2"
 	"net/http"
 	"strconv"
@@ -13,16 +12,16 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/clients/go/internal/clock"
+	"github.com/holdfast-dev/holdfast/clients/go/internal/supervision"
 )
 
 // A processWideLockState is the state of one lock of mode Leader or Shards that all Clients of this process share. It
-// allows only one Lead or RunShards call for the lock at a time, because an older sidecar cannot distinguish two such
-// calls from the same pod.
+// allows only one Lead or RunShards call for the lock at a time, because a call from inside the work would wait
+// forever for the term that its caller holds.
 type processWideLockState struct {
 	// singleWorkerGuard is held by the worker that is using the lock, so that a second call fails with ErrNested.
 	singleWorkerGuard       sync.Mutex
 	lastFencingTokenByShard map[int]int64 // the most recent fencing token of each shard; a leader uses the key 0
-	oldSidecarWarning       sync.Once
 	earlyReturnWarning      sync.Once
 }
 
@@ -44,7 +43,7 @@ type worker struct {
 	client       *Client
 	lock, id     string
 	stateChanged wakeSignal
-	pollAfterMs  atomic.Int64       // from the last response; 0 if the sidecar is too old for worker IDs
+	pollInterval atomic.Int64       // the time.Duration that the last response has requested
 	closeStream  context.CancelFunc // closes the worker's own event stream; nil if it has none
 	batcher      *pollBatcher       // nil for RunShards
 }
@@ -87,7 +86,7 @@ func (w *worker) close() {
 }
 
 // pollOnce sends one poll, in a batch with the polls of the process's other workers if possible.
-func (w *worker) pollOnce(ctx context.Context, timeout time.Duration, query string, running ...*term) (response, error) {
+func (w *worker) pollOnce(ctx context.Context, query string, running ...*term) (response, error) {
 	if w.batcher.isBatching() {
 		if r, err := w.batcher.poll(ctx, w, running); err != nil {
 			return response{}, err
@@ -96,7 +95,7 @@ func (w *worker) pollOnce(ctx context.Context, timeout time.Duration, query stri
 		}
 	}
 	w.ensureEventStream(ctx)
-	return w.client.sendWithTimeout(ctx, timeout, w.newRequest(query, running...))
+	return w.client.sendWithTimeout(ctx, requestTimeout, w.newRequest(query, running...))
 }
 
 // newRequest builds a GET request for the lock with this worker's ID. It lists the fencing tokens of the terms whose
@@ -122,33 +121,35 @@ func (w *worker) newResignRequest(body map[string]any) request {
 // pollWithRetry polls until the sidecar responds. If a response grants a term but took longer than the poll interval,
 // much of its validity is used up, and new work would lose the lease almost immediately. In that case it polls once
 // more, unless work is already running.
-func (w *worker) pollWithRetry(ctx context.Context, mode string, timeout time.Duration, query string, running ...*term) (response, error) {
-	send := func() (response, error) { return w.pollOnce(ctx, timeout, query, running...) }
-	r, err := readLockState(ctx, w.lock, mode, send)
-	isStale := r.PollAfterMs > 0 && (clock.Now()-r.sentAt).Milliseconds() > r.PollAfterMs
+func (w *worker) pollWithRetry(ctx context.Context, mode, query string, running ...*term) (response, error) {
+	r, err := w.pollUntilResponse(ctx, mode, query, running)
 	hasTerm := r.FencingToken != 0 || len(r.Shards) > 0
-	if err == nil && isStale && hasTerm && len(running) == 0 {
-		r, err = readLockState(ctx, w.lock, mode, send)
-	}
-	if err == nil {
-		w.recordPollInterval(r)
+	if err == nil && hasTerm && len(running) == 0 && clock.Now()-r.sentAt > r.pollAfter() {
+		return w.pollUntilResponse(ctx, mode, query, running)
 	}
 	return r, err
 }
 
-// recordPollInterval stores the poll interval of a response. If there is none, it warns once that the sidecar is too
-// old to distinguish workers.
-func (w *worker) recordPollInterval(r response) {
-	w.pollAfterMs.Store(r.PollAfterMs)
-	if r.PollAfterMs == 0 {
-		w.oldSidecarWarning.Do(func() {
-			slog.Warn("the sidecar is too old to tell processes apart, so run this work in only one process of the pod, or upgrade the sidecar", "lock", w.lock)
-		})
+// pollUntilResponse polls until the sidecar responds, and refuses a sidecar that ignores worker IDs. Only such a sidecar
+// omits pollAfterMs. It reports its pod's terms to every process, so all of them would work at once.
+func (w *worker) pollUntilResponse(ctx context.Context, mode, query string, running []*term) (response, error) {
+	r, err := readLockState(ctx, w.lock, mode, func() (response, error) { return w.pollOnce(ctx, query, running...) })
+	if err != nil {
+		return r, err
 	}
+	if r.PollAfterMs == nil {
+		return response{}, fmt.Errorf("%w: %s: %w", ErrRefused, w.lock, supervision.ErrSidecarIgnoresWorkers)
+	}
+	w.recordPollInterval(r)
+	return r, nil
+}
+
+func (w *worker) recordPollInterval(r response) {
+	w.pollInterval.Store(int64(r.pollAfter()))
 }
 
 func (w *worker) pollAfter() time.Duration {
-	return time.Duration(w.pollAfterMs.Load()) * time.Millisecond
+	return time.Duration(w.pollInterval.Load())
 }
 
 // A wakeSignal interrupts a call of sleep. If nothing is sleeping, the next sleep returns immediately.

@@ -237,7 +237,7 @@ export class KeyCall {
     try {
       await this.#limiter.reserveKeys(this.#keyCount, this.#holdsOtherKey || !!options.ifAvailable, this.#retryDeadline(options), options.signal);
       hasReservation = true;
-      return await (options.ifAvailable ? this.#tryAcquire(options) : this.#tryWithoutWaitingFirstUnderLoad(options));
+      return await (options.ifAvailable ? this.#acquireWithRetries(options) : this.#tryWithoutWaitingFirstUnderLoad(options));
     } catch (error) {
       if (hasReservation) this.#limiter.freeKeys(this.#keyCount);
       if (queue && !options.signal?.aborted) {
@@ -282,53 +282,21 @@ export class KeyCall {
     }
   }
 
-  /** Acquires the key only if it is free or its holder has crashed. Emulates that for an older sidecar. */
-  async #tryAcquire(options: KeyOptions): Promise<Acquisition> {
-    try {
-      return await this.#acquireWithRetries(options, { waitFor: "overdue" });
-    } catch (error) {
-      if (this.#lastResponse.status !== 400) throw error;
-    }
-    // The sidecar is too old for waitFor "overdue", which waits only if the holder's lease has expired. Fall back for
-    // this call only, because the sidecar may be upgraded at any time.
-    for (const begun = now(); ; await new Sleeper().sleep(Math.random() * RETRY_DELAY_MS, options.signal)) {
-      try {
-        return await this.#acquireWithRetries(options, { wait: "0ms" });
-      } catch (error) {
-        if (!isKeyHeldRefusal(error, options) || this.#lastResponse.keptForMs) throw error;
-        if (this.#lastResponse.holder) break;
-        // A "key is held" response (409) that names no holder means that competing callers each got a minority of the
-        // Redis nodes. Retry, or else all competing callers could give up on a free key.
-        if (now() - begun >= REQUEST_TIMEOUT_MS) throw error;
-      }
-    }
-    const { sentAt, retryAfterMs = 0, detail } = this.#lastResponse;
-    const [term, response] = await this.#acquireWithRetries(options, { waitFor: "vanished" });
-    if (now() >= sentAt + retryAfterMs) return [term, response];
-    // The key was granted before the previous holder's lease could expire, so that holder was alive and has released
-    // it. A call with ifAvailable may wait only for a crashed holder, so give the key back and fail.
-    await term.release(["DELETE", `/v1/leases/${response.leaseId}`]);
-    throw new HeldError(detail);
-  }
-
-  /**
-   * Sends acquire requests until the keys are granted, the wait is over, or the retry deadline passes.
-   *
-   * @param waitFields the `wait` or `waitFor` field to send instead of the call's own wait; set only for `ifAvailable`
-   */
-  async #acquireWithRetries({ waitMs = 0, signal }: KeyOptions, waitFields?: object): Promise<Acquisition> {
+  /** Sends acquire requests until the keys are granted, the wait is over, or the retry deadline passes. */
+  async #acquireWithRetries(options: KeyOptions): Promise<Acquisition> {
+    const { waitMs = 0, ifAvailable, signal } = options;
     let expiredGrants = 0;
     let isResponseMissing = false;
     while (!signal?.aborted) {
-      if (isResponseMissing) this.#lastResponse = await (waitFields ? this.#sendWithLivenessChecks(this.#requestBody, 0, signal) : this.#fetchLeaseAfterLostResponse(signal));
-      else this.#lastResponse = await this.#sendNewRequest(waitMs, signal, waitFields);
+      if (isResponseMissing) this.#lastResponse = await (ifAvailable ? this.#sendWithLivenessChecks(this.#requestBody, 0, signal) : this.#fetchLeaseAfterLostResponse(signal));
+      else this.#lastResponse = await this.#sendNewRequest(options);
       const response = this.#lastResponse;
       const elapsed = now() - this.#startedAt;
       // Decide whether a 409 (key is held) fails the call. If it answers a request that was resent after a lost
       // response, the call normally tries again with a new request. With ifAvailable it fails if the 409 names a
       // holder, because a new request could get the key when that holder releases it, and such a call must not wait for
       // a release.
-      const isRefusalFinal = (!isResponseMissing || (waitFields && "holder" in response)) && (this.#isNonWaitingRequest || elapsed >= waitMs);
+      const isRefusalFinal = (!isResponseMissing || (ifAvailable && "holder" in response)) && (this.#isNonWaitingRequest || elapsed >= waitMs);
       isResponseMissing = response.status === 0;
       if (response.leaseId) {
         const term = new Term(this.#sidecar, this.#leaseName, response, response.sentAt, signal);
@@ -349,12 +317,14 @@ export class KeyCall {
     throw signal.reason;
   }
 
-  #sendNewRequest(waitMs: number, signal?: AbortSignal, waitFields?: object): Promise<Response> {
+  #sendNewRequest({ waitMs = 0, ifAvailable, signal }: KeyOptions): Promise<Response> {
     const left = this.#isNonWaitingRequest ? 0 : Math.ceil(Math.min(Math.max(this.#startedAt + waitMs - now(), 0), MAX_KEY_WAIT_PER_REQUEST_MS));
     const requestId = (this.#requestId = randomUUID());
     const keys = this.#multiKeyNames;
     const watchesHolder = waitMs === 0 && !keys && !this.#isNonWaitingRequest;
-    this.#requestBody = { requestId, keys, ...(waitFields ?? (watchesHolder ? { waitFor: "vanished" } : { wait: `${left}ms` })) };
+    // With "overdue", the request waits only if the holder's lease has expired.
+    const wait = ifAvailable ? { waitFor: "overdue" } : watchesHolder ? { waitFor: "vanished" } : { wait: `${left}ms` };
+    this.#requestBody = { requestId, keys, ...wait };
     return this.#sendWithLivenessChecks(this.#requestBody, left, signal);
   }
 
@@ -378,10 +348,7 @@ export class KeyCall {
    * enough, because Node.js may already have received the grant and discarded it.
    */
   async #cancelRequest(): Promise<void> {
-    let response = await this.#sidecar.send(["POST", this.#acquirePath, { keys: this.#multiKeyNames, requestId: this.#requestId }, CANCEL_HEADER]);
-    // An older sidecar ignores the cancel header, and rejects the request as a duplicate. In that case, repeat the
-    // original request, which returns its lease at once if it has one.
-    if (isDuplicateRequest(response)) response = await this.#sidecar.send(["POST", this.#acquirePath, this.#requestBody], 1000);
+    const response = await this.#sidecar.send(["POST", this.#acquirePath, { keys: this.#multiKeyNames, requestId: this.#requestId }, CANCEL_HEADER]);
     if (response.leaseId) await this.#sidecar.send(["DELETE", `/v1/leases/${response.leaseId}`]);
   }
 }

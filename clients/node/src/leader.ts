@@ -18,7 +18,7 @@ export async function lead<T>(worker: Worker, work: Work<Lease, T>, signal?: Abo
   for (;;) {
     const response = await worker.pollWithRetry("Leader", signal);
     if (!response.fencingToken) {
-      await worker.sleeper.sleep(worker.pollAfterMs || RETRY_DELAY_MS, signal);
+      await worker.sleeper.sleep(worker.pollAfterMs, signal);
       continue;
     }
     const term = new Term(sidecar, lock, response, response.sentAt, signal);
@@ -48,13 +48,12 @@ export async function lead<T>(worker: Worker, work: Work<Lease, T>, signal?: Abo
 
 /**
  * Polls the sidecar to extend the leader's validity until the signal aborts. It continues after the work was told to
- * stop, because the polls make a hand-over wait until the work has settled. An older sidecar does not wait, so with
- * one, polling stops when the term is lost.
+ * stop, because the polls make a hand-over wait until the work has settled.
  */
 async function pollDuringTerm(worker: Worker, term: Term, signal: AbortSignal): Promise<void> {
   for (let delayMs = term.refreshIntervalMs(POLLS_PER_LEASE, worker.pollAfterMs); !signal.aborted; ) {
     await worker.sleeper.sleep(delayMs, signal);
-    if (signal.aborted || (term.checkLoss() && worker.pollAfterMs === 0)) return;
+    if (signal.aborted) return;
     const response = await worker.pollOnce([term], signal);
     if (isRetryable(response)) {
       delayMs = Math.min(RETRY_DELAY_MS, term.refreshIntervalMs(POLLS_PER_LEASE));

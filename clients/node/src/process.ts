@@ -33,7 +33,7 @@ export class PollBatcher {
   readonly #sleepersByLock = new Map<string, Sleeper>();
   readonly #resolversByPendingPoll = new Map<BatchedPoll, (response?: Response) => void>();
   readonly #closeController = new AbortController();
-  /** "alone" until a second worker joins, "shared" while batching, and "refused" if the sidecar is too old for it. */
+  /** "alone" until a second worker joins, "shared" while batching, and "refused" if the sidecar rejects batches, as the fake one does. */
   #batchingState: "alone" | "shared" | "refused" = "alone";
   #isSendLoopRunning = false;
 

@@ -34,7 +34,7 @@ export class ShardRunner {
       for (;;) {
         this.#applyResponse(await worker.pollWithRetry("Shards", signal, [...this.#runningTermsByShard.values()]));
         const intervals = [...this.#runningTermsByShard.values()].map((term) => term.refreshIntervalMs(POLLS_PER_LEASE, worker.pollAfterMs));
-        await worker.sleeper.sleep(Math.min(worker.pollAfterMs || 1000, ...intervals), signal);
+        await worker.sleeper.sleep(Math.min(worker.pollAfterMs, ...intervals), signal);
       }
     } catch (reason) {
       this.#stopController.abort(reason);

@@ -52,7 +52,6 @@ export interface Response extends Grant {
   fencingTokens?: Record<string, number>;
   holder?: unknown;
   keptForMs?: number;
-  retryAfterMs?: number;
   mode?: string;
   pollAfterMs?: number;
   handOverTimeoutMs?: number;
@@ -186,7 +185,5 @@ export function isRetryable({ status }: Response): boolean {
 export function errorOf(response: Response): HoldfastError {
   const detail = response.detail ?? `the status ${response.status} is not that of a sidecar; check HOLDFAST_URL`;
   if (isRetryable(response)) return new UnavailableError(detail);
-  // Sidecars up to 0.0.4 send no error code, so the detail text is checked too.
-  const isOld = response.code === "NoSuchPath" || detail.startsWith("no such path");
-  return new HoldfastError(isOld ? "the sidecar is too old for this call; upgrade Holdfast, and restart the pod" : detail);
+  return new HoldfastError(response.code === "NoSuchPath" ? "the sidecar is too old for this call; upgrade Holdfast, and restart the pod" : detail);
 }

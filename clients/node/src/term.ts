@@ -8,7 +8,7 @@ import { Sleeper } from "./sleeper.js";
 import type { Lease } from "./types.js";
 
 export const RENEWALS_PER_LEASE = 3;
-/** The fallback poll rate for older sidecars, whose responses have no `pollAfterMs`. */
+/** Limits the delay before a failed poll is retried. */
 export const POLLS_PER_LEASE = 10;
 /**
  * How long work may keep running after its validity has expired before a warning is logged. Without this delay, work

@@ -61,8 +61,7 @@ export interface KeyOptions extends Options {
   waitMs?: number | undefined;
   /**
    * Rejects with a `HeldError` immediately if another caller holds the key, instead of waiting for its release. It
-   * applies only to a single key, and cannot be combined with `waitMs`. With an older sidecar, the error may take up to
-   * a third of a lease.
+   * applies only to a single key, and cannot be combined with `waitMs`.
    *
    * A crashed holder counts as holding the key until its lease expires. A call made after that expiry waits for up to
    * one lease plus the lock's `lockDelay`, and gets the key.

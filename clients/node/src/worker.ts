@@ -1,10 +1,17 @@
 import { randomUUID } from "node:crypto";
 import { now } from "./clock.js";
-import { NestedError } from "./errors.js";
+import { HoldfastError, NestedError } from "./errors.js";
 import { PollBatcher } from "./process.js";
 import { lockPath, type Request, type Response, type Sidecar, REQUEST_TIMEOUT_MS } from "./sidecar.js";
 import { Sleeper } from "./sleeper.js";
 import type { Term } from "./term.js";
+
+/**
+ * The query of a standby's poll. The sidecar responds to a worker at once, whatever the query. But with `until`, a lock
+ * of mode Shards rejects the poll, instead of moving shards to a caller that will never work on them. The timeout keeps
+ * a sidecar that ignores worker IDs from delaying its response, and so its refusal.
+ */
+const CAMPAIGN_QUERY = "?until=held&timeout=1ms";
 
 /** The process-wide state for one lock of mode Leader or Shards. */
 interface ProcessWideLockState {
@@ -17,14 +24,14 @@ interface ProcessWideLockState {
 /** Represents one call of `lead` or `runShards`. The sidecar assigns each term to one worker in its pod. */
 export class Worker {
   /**
-   * The state of each lock, by URL. All clients of the process share it, because an older sidecar cannot distinguish
-   * two workers in the same pod.
+   * The state of each lock, by URL. All clients of the process share it, because a second call from inside the work
+   * would wait forever for the term that its caller holds.
    */
   static readonly #lockStatesByUrl = new Map<string, ProcessWideLockState>();
 
   /** Times the delay between polls. Each event from the sidecar wakes it, so that the worker polls immediately. */
   readonly sleeper = new Sleeper();
-  /** The poll interval from the last response, or 0 if the sidecar is too old for worker IDs. */
+  /** The poll interval from the last response. */
   pollAfterMs = 0;
   readonly #id = randomUUID();
   readonly #closeController = new AbortController();
@@ -74,14 +81,14 @@ export class Worker {
   }
 
   /** Sends one poll, in a batch with the polls of the process's other workers if possible. Never rejects. */
-  async pollOnce(running: Term[], signal?: AbortSignal, query = "", waitMs = 0): Promise<Response> {
+  async pollOnce(running: Term[], signal?: AbortSignal, query = ""): Promise<Response> {
     if (this.#batcher?.isBatching) {
       const response = await this.#batcher.poll({ lock: this.lock, worker: this.#id, fencingToken: running[0]?.token }, signal);
       if (response) return response;
       if (signal?.aborted) return { status: 0, sentAt: now() };
     }
     this.#ensureEventStream();
-    return await this.sidecar.send(this.newRequest(query, running), waitMs + REQUEST_TIMEOUT_MS, signal);
+    return await this.sidecar.send(this.newRequest(query, running), REQUEST_TIMEOUT_MS, signal);
   }
 
   /**
@@ -114,26 +121,27 @@ export class Worker {
    * work is already running.
    */
   async pollWithRetry(mode: "Leader" | "Shards", signal: AbortSignal | undefined, running: Term[] = []): Promise<Response> {
-    // An older sidecar treats a leader's request as a long poll. A current one responds immediately.
-    const [suffix, waitMs] = mode === "Leader" ? ["?until=held&timeout=30s", 30_000] : ["", 0];
-    const send = (): Promise<Response> => this.sidecar.readLockState(this.lock, mode, signal, () => this.pollOnce(running, signal, suffix, waitMs));
-    const first = await send();
-    const isStale = now() - first.sentAt > (first.pollAfterMs ?? Infinity);
-    const hasTerm = Boolean(first.fencingToken || first.shards?.length);
-    const response = isStale && hasTerm && running.length === 0 ? await send() : first;
+    const response = await this.#pollUntilResponse(mode, signal, running);
+    const isStale = now() - response.sentAt > this.pollAfterMs;
+    const hasTerm = Boolean(response.fencingToken || response.shards?.length);
+    return isStale && hasTerm && running.length === 0 ? await this.#pollUntilResponse(mode, signal, running) : response;
+  }
+
+  /**
+   * Polls until the sidecar responds, and refuses a sidecar that ignores worker IDs. Only such a sidecar omits
+   * `pollAfterMs`. It reports its pod's terms to every process, so all of them would work at once.
+   */
+  async #pollUntilResponse(mode: "Leader" | "Shards", signal: AbortSignal | undefined, running: Term[]): Promise<Response> {
+    const response = await this.sidecar.readLockState(this.lock, mode, signal, () => this.pollOnce(running, signal, mode === "Leader" ? CAMPAIGN_QUERY : ""));
+    if (response.pollAfterMs === undefined) {
+      throw new HoldfastError(`${this.lock}: the sidecar is too old to tell processes apart; upgrade Holdfast, and restart the pod`);
+    }
     this.recordPollInterval(response);
     return response;
   }
 
-  /**
-   * Stores the poll interval of a response. If there is none, warns once that the sidecar is too old to distinguish
-   * workers.
-   */
   recordPollInterval({ pollAfterMs = 0 }: Response): void {
     this.pollAfterMs = pollAfterMs;
-    if (pollAfterMs === 0) {
-      this.warnOnce("the sidecar is too old to tell processes apart, so run this work in only one process of the pod, or upgrade the sidecar");
-    }
   }
 
   warnOnce(warning: string): void {

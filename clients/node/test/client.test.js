@@ -47,5 +47,4 @@ test("only a missing sidecar is blamed on the label", async () => {
 
 test("a missing route is blamed on the sidecar's version", () => {
   assert.match(errorOf({ status: 404, code: "NoSuchPath", detail: "any words" }).message, /too old/);
-  assert.match(errorOf({ status: 404, detail: "no such path; there are" }).message, /too old/);
 });

@@ -12,7 +12,6 @@ const RESPONSES = {
   refuse: { status: 409, holder: { pod: "other" } },
   fail: { status: 503 },
   "confirm-cancel": { status: 204 },
-  "ignore-cancel": { status: 409 },
 };
 const currentCall = new AsyncLocalStorage();
 

@@ -119,6 +119,5 @@ def test_only_a_missing_sidecar_is_blamed_on_the_label():
     assert "the label holdfast.dev/inject" in run_blocking(sidecar.send(Request("GET", "/"))).body["detail"]
 
 
-@pytest.mark.parametrize("problem", [{"code": "NoSuchPath", "detail": "any"}, {"detail": "no such path; there are"}])
-def test_missing_route_is_blamed_on_the_sidecars_version(problem):
-    assert "too old" in str(Response(404, problem, 0).error())
+def test_missing_route_is_blamed_on_the_sidecars_version():
+    assert "too old" in str(Response(404, {"code": "NoSuchPath", "detail": "any"}, 0).error())

@@ -22,7 +22,6 @@ RESPONSES = {
     "refuse": (409, {"holder": {"pod": "other"}}),
     "fail": (503, {}),
     "confirm-cancel": (204, {}),
-    "ignore-cancel": (409, {}),
 }
 current_call = contextvars.ContextVar("current_call")
 

@@ -38,6 +38,7 @@ type pod struct {
 	isHandingOver atomic.Bool
 	isUnhealthy   atomic.Bool
 	hasOneHolder  atomic.Bool                      // Otherwise each response has slot 1.
+	isTooOld      atomic.Bool                      // The responses lack pollAfterMs.
 	fault         atomic.Pointer[http.HandlerFunc] // runs before the body of a response
 	requests      atomic.Int64
 	validUntilMs  atomic.Int64 // in milliseconds of the wall clock
@@ -87,8 +88,12 @@ func (p *pod) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		if p.hasOneHolder.Load() {
 			slot = ""
 		}
-		fmt.Fprintf(w, `{"mode":"Leader","leaseId":"a",%s"fencingToken":%d,"validForMs":%d,"handingOver":%t,"unhealthy":%q}`,
-			slot, p.token.Load(), p.validForMs.Load(), p.isHandingOver.Load(), map[bool]string{true: "its check fails"}[p.isUnhealthy.Load()])
+		pollAfter := `"pollAfterMs":1000,`
+		if p.isTooOld.Load() {
+			pollAfter = ""
+		}
+		fmt.Fprintf(w, `{"mode":"Leader","leaseId":"a",%s%s"fencingToken":%d,"validForMs":%d,"handingOver":%t,"unhealthy":%q}`,
+			slot, pollAfter, p.token.Load(), p.validForMs.Load(), p.isHandingOver.Load(), map[bool]string{true: "its check fails"}[p.isUnhealthy.Load()])
 	}
 }
 

@@ -36,8 +36,8 @@ func (p *pod) commandAsUser(user uint32, arguments string) *exec.Cmd {
 	return command
 }
 
-// openStateAsOldRelease opens the state as released versions do, whose umask decides the mode.
-func (p *pod) openStateAsOldRelease(mode os.FileMode) *os.File {
+// openStateWithMode opens a state file that other users cannot write, as a umask leaves it.
+func (p *pod) openStateWithMode(mode os.FileMode) *os.File {
 	file, err := os.OpenFile(statePath(p.url, "beat", ""), os.O_RDWR|os.O_CREATE, mode)
 	if err != nil || file.Chmod(mode) != nil {
 		p.Fatal(err)
@@ -66,7 +66,7 @@ func TestRunningSupervisorExcludesEachUser(t *testing.T) {
 	for name, user := range map[string]uint32{"owner of the file": root, "another user": alice} {
 		t.Run(name, func(t *testing.T) {
 			p := newPodWithUsers(t)
-			released := p.openStateAsOldRelease(0o644)
+			existing := p.openStateWithMode(0o644)
 			p.start(p.commandAsUser(user, "beat -- sleep 60"), "has started")
 			for _, second := range []uint32{root, alice, bob} {
 				p.expectExit(p.commandAsUser(second, "--once beat -- true"), exitCodeSupervisorFailure)
@@ -74,22 +74,22 @@ func TestRunningSupervisorExcludesEachUser(t *testing.T) {
 			if refusals := strings.Count(p.log(), "another holdfast-run"); refusals != 3 {
 				t.Errorf("want 3 refusals:\n%s", p.log())
 			}
-			if err := syscall.Flock(int(released.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != syscall.EWOULDBLOCK {
-				t.Errorf("a released version would run too: %v", err)
+			if err := syscall.Flock(int(existing.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != syscall.EWOULDBLOCK {
+				t.Errorf("a supervisor that locks only the existing file would run too: %v", err)
 			}
 		})
 	}
 }
 
-func TestAnotherUserFollowsAReleasedSupervisorButNotUnderItsToken(t *testing.T) {
+func TestAnotherUserFollowsTheOwnerOfAReadOnlyStateButNotUnderItsToken(t *testing.T) {
 	p := newPodWithUsers(t)
-	released := p.openStateAsOldRelease(0o644)
-	_, _ = released.WriteString(`{"Token":7,"StartedAt":0,"IsStarting":true,"HasFailed":false,"WasKilled":false}`)
-	_ = syscall.Flock(int(released.Fd()), syscall.LOCK_EX)
+	existing := p.openStateWithMode(0o644)
+	_, _ = existing.WriteString(`{"Token":7,"StartedAt":0,"IsStarting":true,"HasFailed":false,"WasKilled":false}`)
+	_ = syscall.Flock(int(existing.Fd()), syscall.LOCK_EX)
 	p.expectExit(p.commandAsUser(alice, "--once beat -- true"), exitCodeSupervisorFailure)
 	p.awaitLog("another holdfast-run")
 
-	_ = syscall.Flock(int(released.Fd()), syscall.LOCK_UN)
+	_ = syscall.Flock(int(existing.Fd()), syscall.LOCK_UN)
 	run := p.start(p.commandAsUser(alice, "--once beat -- true"), "waiting")
 	p.expectRelease(inOrder)
 	p.expectStarts(0)
@@ -99,7 +99,7 @@ func TestAnotherUserFollowsAReleasedSupervisorButNotUnderItsToken(t *testing.T) 
 
 func TestUnreadableStateIsBlamedOnItsOwner(t *testing.T) {
 	p := newPodWithUsers(t)
-	p.openStateAsOldRelease(0o600)
+	p.openStateWithMode(0o600)
 	p.expectExit(p.commandAsUser(alice, "--once beat -- true"), exitCodeSupervisorFailure)
 	p.expectExit(p.commandAsUser(alice, "--ready beat"), 1)
 	if strings.Count(p.log(), "belongs to user 0 and has the mode 0600, and this is user 1001") != 2 {

@@ -98,6 +98,8 @@ func supervise(o options, programPath string, abort func(int, error)) (int, erro
 			return exitCodeInterrupted, nil
 		case errors.Is(err, supervision.ErrSeveralHolders):
 			return exitCodeSupervisorFailure, fmt.Errorf("--keep-for needs a lock with holders: 1, but %s allows several holders, so the program could run in several pods; give the program a separate lock", o.lock)
+		case errors.Is(err, supervision.ErrSidecarIgnoresWorkers):
+			return exitCodeSupervisorFailure, err
 		case errors.Is(err, holdfast.ErrRefused):
 			return exitCodeSupervisorFailure, fmt.Errorf("%w (mode Leader takes no --key, and mode Mutex needs one)", err)
 		case o.noWait && errors.Is(err, holdfast.ErrHeld):

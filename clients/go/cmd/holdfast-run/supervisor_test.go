@@ -218,6 +218,16 @@ func TestKeepForRefusesALockWithSeveralHolders(t *testing.T) {
 	}
 }
 
+func TestSidecarThatIgnoresWorkersIsRefused(t *testing.T) {
+	p := newPod(t)
+	p.isTooOld.Store(true)
+	p.expectExit(p.scriptCommand("true"), exitCodeSupervisorFailure)
+	p.expectStarts(0)
+	if log := p.log(); !strings.Contains(log, "too old to tell processes apart") || strings.Contains(log, "mode Leader") {
+		t.Errorf("the log does not name the cause:\n%s", log)
+	}
+}
+
 func TestNoWaitNeverWaitsForTheKeyAgain(t *testing.T) {
 	t.Run("interrupted", func(t *testing.T) {
 		p := newPod(t)

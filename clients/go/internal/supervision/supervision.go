@@ -8,8 +8,7 @@ import (
 	"sync/atomic"
 )
 
-// Header is the HTTP header that tells the sidecar that the application only runs while its pod holds the lock. Older
-// sidecars ignore it.
+// Header is the HTTP header that tells the sidecar that the application only runs while its pod holds the lock.
 const Header = "Holdfast-Supervisor"
 
 // OnceHeader is the HTTP header that tells the sidecar that the supervisor exits after one term, so that the exit is
@@ -22,6 +21,10 @@ const StartFailedHeader = "Holdfast-Failed"
 
 // ErrSeveralHolders is wrapped by the error that Client.Once returns for a lock that allows several holders.
 var ErrSeveralHolders = errors.New("once needs a lock with holders: 1")
+
+// ErrSidecarIgnoresWorkers is wrapped by the error that Client.Lead and Client.RunShards return for a sidecar that
+// ignores worker IDs.
+var ErrSidecarIgnoresWorkers = errors.New("the sidecar is too old to tell processes apart; upgrade Holdfast, and restart the pod")
 
 // A Report is the status of the supervised program, shared between holdfast-run and the client. holdfast-run sets the
 // first three fields, and the client sends them to the sidecar as request headers.

@@ -44,9 +44,9 @@ class Client:
         meanwhile or has crashed. To skip a job that another process has already run, use ``once`` instead.
 
         With ``blocking=False``, which cannot be combined with ``wait``, it raises ``HeldError`` immediately if another
-        caller holds the key, instead of waiting for its release. With an older sidecar, the error may take up to a
-        third of a lease. A crashed holder counts as holding the key until its lease expires. A call made after that
-        expiry waits for up to one lease plus the lock's ``lockDelay``, and gets the key.
+        caller holds the key, instead of waiting for its release. A crashed holder counts as holding the key until its
+        lease expires. A call made after that expiry waits for up to one lease plus the lock's ``lockDelay``, and gets
+        the key.
 
         With ``keep_for``, from one second to 24 hours, the key stays unavailable to all callers for that long after the
         block has succeeded. The time counts from the release, so see ``once`` before you use it for a scheduled job.

@@ -1,7 +1,6 @@
 import contextlib
 import math
 import os
-import random
 from contextvars import ContextVar
 from typing import Literal, Self
 from urllib.parse import quote
@@ -23,8 +22,6 @@ _MAX_CONCURRENT_MULTI_KEY_CALLS_PER_KEY = 32
 # limit on concurrent probes.
 _MAX_CALLS_IN_FLIGHT_WITHOUT_PROBE = 64
 _QueueKind = Literal["timed_wait", "watch_holder", "multi_key", "final_attempt", "probe"]
-# The source of retry jitter. It is not the global generator, which an application may seed identically in all pods.
-_random = random.SystemRandom()
 
 # The keys that the enclosing ``with`` blocks hold, with their terms. They show whether a nested call asks for a key
 # that its caller holds.
@@ -105,8 +102,8 @@ class KeyCall:
             term.cleanups.append(lambda: self._limiter.free_keys(self._waiter))
         except BaseException:
             self._limiter.free_keys(self._waiter)
-            if pending := self._unanswered_request_body:
-                self._sidecar.runtime.start(lambda: self._cancel_request(pending))
+            if self._unanswered_request_body:
+                self._sidecar.runtime.start(self._cancel_request)
             raise
         renewal = Request("POST", f"/v1/leases/{term.grant['leaseId']}/renew")
         try:
@@ -223,7 +220,9 @@ class KeyCall:
             await self._limiter.reserve_keys(
                 self._waiter, self._retry_deadline(), has_priority=self._holds_other_key or not self._blocking
             )
-            return await (self._try_without_waiting_first_under_load() if self._blocking else self._try_acquire())
+            if self._blocking:
+                return await self._try_without_waiting_first_under_load()
+            return await self._acquire_with_retries()
         except (HeldError, UnavailableError) as error:
             if queue and isinstance(error, HeldError):
                 queue.last_refusal = FailedOutcome(str(error), self._last_response, now())
@@ -266,54 +265,19 @@ class KeyCall:
             self._is_non_waiting_request = is_final_attempt
             queue.leave(self._waiter)
 
-    async def _try_acquire(self) -> Term:
-        """Implements ``blocking=False``: acquires the key only if it is free or its holder has crashed.
-
-        An older sidecar has no such request, so this then combines two other requests to the same effect.
-        """
-        try:
-            return await self._acquire_with_retries({"waitFor": "overdue"})
-        except HoldfastError:
-            if self._last_response.status != 400:
-                raise
-        # The sidecar is too old for waitFor "overdue", which waits only if the holder's lease has expired. Fall back
-        # for this call only, because the sidecar may be upgraded at any time.
-        begun = now()
-        while True:
-            try:
-                return await self._acquire_with_retries({"wait": "0ms"})
-            except HeldError:
-                if (refusal := self._last_response).body.get("holder"):
-                    break
-                if refusal.body.get("keptForMs") or now() - begun >= REQUEST_TIMEOUT:
-                    raise
-            # A "key is held" response (409) that names no holder means that competing callers each got only a minority
-            # of the Redis nodes. Retry, or else all of them could give up on a free key.
-            await self._sidecar.sleep(_random.uniform(0, RETRY_DELAY))
-        term = await self._acquire_with_retries({"waitFor": "vanished"})
-        if now() < refusal.sent_at + refusal.body["retryAfterMs"] / 1000:
-            # The key was granted before the previous holder's lease could expire, so that holder was alive and has
-            # released it. A call with blocking=False may wait only for a crashed holder, so give the key back and fail.
-            await term.release()
-            raise HeldError(refusal.body.get("detail"))
-        return term
-
-    async def _acquire_with_retries(self, wait_fields: Json | None = None) -> Term:
-        """Sends acquire requests until the keys are granted, the wait is over, or the retry deadline passes.
-
-        ``_try_acquire`` passes ``wait_fields``, which replace the call's wait in the body of the request.
-        """
+    async def _acquire_with_retries(self) -> Term:
+        """Sends acquire requests until the keys are granted, the wait is over, or the retry deadline passes."""
         expired_grants = 0
         while expired_grants < _MAX_EXPIRED_GRANTS_PER_CALL:
             self._sidecar.require_open()
             earlier = self._unanswered_request_body
-            if earlier and wait_fields:
+            if earlier and not self._blocking:
                 response = await self._sidecar.send(
                     Request("POST", self._path, earlier), PING_TIMEOUT, is_long_running=True
                 )
             else:
                 response = await (
-                    self._fetch_lease_after_lost_response(earlier) if earlier else self._send_new_request(wait_fields)
+                    self._fetch_lease_after_lost_response(earlier) if earlier else self._send_new_request()
                 )
             self._last_response, elapsed = response, now() - self._started_at
             if response.status:
@@ -329,7 +293,7 @@ class KeyCall:
                 # lost response, the call normally tries again with a new request. With blocking=False it fails if the
                 # 409 names a holder, because a new request could get the key when that holder releases it, and such a
                 # call must not wait for a release.
-                is_final = not earlier or (wait_fields and "holder" in response.body)
+                is_final = not earlier or (not self._blocking and "holder" in response.body)
                 if is_final and (self._is_non_waiting_request or elapsed >= self._wait):
                     raise HeldError(response.body.get("detail"))
             elif not response.is_retryable() or elapsed >= max(self._wait, REQUEST_TIMEOUT):
@@ -339,14 +303,18 @@ class KeyCall:
                 await self._sidecar.sleep(self._limiter.retry_delay())
         raise UnavailableError("each lease was over when its response came; raise leaseDuration")
 
-    async def _send_new_request(self, wait_fields: Json | None) -> Response:
+    async def _send_new_request(self) -> Response:
         left = (
             0
             if self._is_non_waiting_request
             else min(max(self._started_at + self._wait - now(), 0), _MAX_KEY_WAIT_PER_REQUEST)
         )
-        watches_holder = self._watches_holder and not self._is_non_waiting_request
-        wait = wait_fields or ({"waitFor": "vanished"} if watches_holder else {"wait": f"{math.ceil(left * 1000)}ms"})
+        if not self._blocking:
+            wait = {"waitFor": "overdue"}  # Wait only if the holder's lease has expired.
+        elif self._watches_holder and not self._is_non_waiting_request:
+            wait = {"waitFor": "vanished"}
+        else:
+            wait = {"wait": f"{math.ceil(left * 1000)}ms"}
         self._body_without_wait["requestId"] = os.urandom(16).hex()
         self._unanswered_request_body = self._body_without_wait | wait
         # Send this process's PID. If the process freezes, the sidecar can then drop its waiting requests.
@@ -366,7 +334,7 @@ class KeyCall:
             return await self._sidecar.send(Request("POST", self._path, original), PING_TIMEOUT, is_long_running=True)
         return response
 
-    async def _cancel_request(self, original: Json) -> None:
+    async def _cancel_request(self) -> None:
         """Cancels a request in the sidecar, and releases its lease if it has one."""
         waiter = Waiter(self._sidecar, self._waiter.key_count)
         try:
@@ -374,10 +342,6 @@ class KeyCall:
             response = await self._sidecar.send(
                 Request("POST", self._path, self._body_without_wait, "Holdfast-Cancel: true\r\n")
             )
-            # An older sidecar ignores Holdfast-Cancel, and rejects the request as a duplicate. Resend the original
-            # request, which returns its lease immediately if it has one, so that the lease can be released.
-            if _is_duplicate_request(response):
-                response = await self._sidecar.send(Request("POST", self._path, original), 1)
             if "leaseId" in response.body:
                 await self._sidecar.send(_release_request(response.body))
         finally:

@@ -11,6 +11,10 @@ from ._worker import Worker, new_worker
 # A leader's work that returns within this many seconds causes a warning. It has probably started a background task and
 # returned, which gives up the leadership.
 _MIN_EXPECTED_LEADER_WORK_SECONDS = 1.0
+# The query of a standby's poll. The sidecar responds to a worker at once, whatever the query. But with "until", a lock
+# of mode Shards rejects the poll, instead of moving shards to a caller that will never work on them. The timeout keeps
+# a sidecar that ignores worker IDs from delaying its response, and so its refusal.
+_CAMPAIGN_QUERY = "?until=held&timeout=1ms"
 
 
 @contextlib.contextmanager
@@ -28,9 +32,7 @@ async def await_leadership(worker: Worker) -> Term:
     # it shared the event, it could clear it, and this call would miss a wakeup.
     worker.state_changed = sidecar.runtime.new_event()
     while True:
-        # With until=held, an older sidecar responds only when this pod leads, or after 30 seconds. A current one
-        # responds immediately.
-        response = await worker.poll_with_retry("Leader", "?until=held&timeout=30s", wait=30)
+        response = await worker.poll_with_retry("Leader", _CAMPAIGN_QUERY)
         if token := response.body.get("fencingToken"):
             resignation = worker.new_resign_request({"fencingToken": token})
             term = Term(sidecar, worker.lock, response.body, response.sent_at, resignation)
@@ -39,7 +41,7 @@ async def await_leadership(worker: Worker) -> Term:
             await term.release()
             await sidecar.sleep(RETRY_DELAY)
         else:
-            await sleep_or_wake(worker.poll_after or RETRY_DELAY, worker.state_changed)
+            await sleep_or_wake(worker.poll_after, worker.state_changed)
     changed = worker.state_changed
     term.cleanups.append(changed.set)
     first_poll_at = now() + term.refresh_interval(POLLS_PER_LEASE, worker.poll_after)
@@ -87,12 +89,11 @@ async def _poll_during_term(worker: Worker, term: Term, changed: Event, first_po
     """Polls the sidecar to extend the leader's validity until the term is released.
 
     It continues after the work was told to stop, because the polls make a hand-over wait until the work has returned.
-    An older sidecar does not wait, so with one, polling stops when the term is lost.
     """
     delay = first_poll_at - now()  # If this job was cancelled and restarted, the poll may already be due.
     while term.is_renewing:
         await sleep_or_wake(delay, changed)
-        if not term.is_renewing or not worker.is_running() or not (worker.poll_after or term.is_held()):
+        if not term.is_renewing or not worker.is_running():
             return
         response = await worker.poll_once([term])
         if response.is_retryable():

@@ -51,7 +51,7 @@ class PollBatcher:
         self._wake_callback_by_lock: dict[str, Callable[[], object]] = {}  # By lock name.
         self._start_once = iter([True])  # A lock-free once flag: only one thread can take the single item.
         self._cancel_send_loop: Callable[[], object] | None = None  # None until a second worker joins.
-        self._is_batching_unsupported = False  # Set if the sidecar is too old for batched polls.
+        self._is_batching_unsupported = False  # Set if the sidecar rejects batched polls, as the fake one does.
         self._is_closed = False
         self._pending: deque[_BatchedPoll] = deque()
         self._poll_added = sidecar.runtime.new_event()

@@ -52,7 +52,7 @@ class ShardRunner:
                 )
                 terms = self._running_terms_by_shard.copy().values()
                 intervals = (term.refresh_interval(POLLS_PER_LEASE, worker.poll_after) for term in terms)
-                await sleep_or_wake(min(intervals, default=worker.poll_after or 1), self._state_changed)
+                await sleep_or_wake(min(intervals, default=worker.poll_after), self._state_changed)
         finally:
             self._stop()
             # Drain in a separate task, so that a second cancellation does not stop the renewals.

@@ -48,8 +48,7 @@ class Response(NamedTuple):
 
     def error(self) -> HoldfastError:
         detail = self.body.get("detail", f"the status {self.status} is not that of a sidecar; check HOLDFAST_URL")
-        # Sidecars up to 0.0.4 send no code.
-        if self.body.get("code") == "NoSuchPath" or detail.startswith("no such path"):
+        if self.body.get("code") == "NoSuchPath":
             detail = "the sidecar is too old for this call; upgrade Holdfast, and restart the pod"
         return UnavailableError(detail) if self.is_retryable() else HoldfastError(detail)
 

@@ -14,7 +14,7 @@ from ._threads import LeftoverWork, WorkThreadTracker
 from ._validity import Validity
 
 RENEWALS_PER_LEASE = 3
-POLLS_PER_LEASE = 10  # The fallback for older sidecars, whose responses have no pollAfterMs.
+POLLS_PER_LEASE = 10  # Limits the delay before a failed poll is retried.
 _HANDING_OVER_REASON = "this pod is handing over"
 # How many seconds renewals continue after async work was interrupted, if a busy thread only might belong to that work.
 # This leaves time to find out. A thread counts as left over from the work only once nothing awaits its call any more,

@@ -15,7 +15,7 @@ from ._clock import now
 from ._errors import HoldfastError, NestedError
 from ._fork import after_fork
 from ._process import PollBatcher
-from ._sidecar import REQUEST_TIMEOUT, Json, Request, Response, Sidecar, lock_path, log
+from ._sidecar import Json, Request, Response, Sidecar, lock_path, log
 from ._stream import EventStream
 from ._term import Term
 
@@ -30,19 +30,16 @@ class _ProcessWideLockState:
             int, int
         ] = {}  # The most recent fencing token of each shard. A leader uses the key 0.
         self.logged_warnings: set[str] = set()
-        # Whether the parent process had a worker for this lock when it forked this process.
-        self.had_worker_in_parent_at_fork = False
         self.worker: Worker | None = None
 
 
-# The state of each lock, by URL. All clients of the process share it, because an older sidecar cannot distinguish two
-# workers in the same pod.
+# The state of each lock, by URL. All clients of the process share it, because a second call from inside the work
+# would wait forever for the term that its caller holds.
 _process_wide_lock_states: dict[str, _ProcessWideLockState] = {}
 
 
 def _on_fork() -> None:
     for lock_state in _process_wide_lock_states.values():
-        lock_state.had_worker_in_parent_at_fork |= lock_state.single_worker_guard.locked()
         lock_state.single_worker_guard = threading.Lock()
 
 
@@ -67,7 +64,7 @@ class Worker:
         self.sidecar = sidecar
         self.lock = lock
         self.state_changed = sidecar.runtime.new_event()
-        # The poll interval in seconds from the last response, or 0 if the sidecar is too old for worker IDs.
+        # The poll interval in seconds from the last response.
         self.poll_after = 0.0
         self._lock_state = lock_state
         self._id = os.urandom(16).hex()
@@ -101,9 +98,7 @@ class Worker:
     def new_resign_request(self, body: Json | None = None) -> Request:
         return self.new_request("/resign")._replace(method="POST", body=body)
 
-    async def poll_once(
-        self, running: Collection[Term], query: str = "", wait: float = 0, *, is_long_running: bool = False
-    ) -> Response:
+    async def poll_once(self, running: Collection[Term], query: str = "", *, is_long_running: bool = False) -> Response:
         """Sends one poll, in a batch with the polls of the process's other workers if possible.
 
         With ``is_long_running``, it raises ``ClosedError`` when the client is closed.
@@ -119,37 +114,37 @@ class Worker:
             ):
                 return response
         self._stream.start()
-        return await self.sidecar.send(
-            self.new_request(query, running), wait + REQUEST_TIMEOUT, is_long_running=is_long_running
-        )
+        return await self.sidecar.send(self.new_request(query, running), is_long_running=is_long_running)
 
-    async def poll_with_retry(
-        self, mode: str, suffix: str = "", running: Collection[Term] = (), wait: float = 0
-    ) -> Response:
+    async def poll_with_retry(self, mode: str, suffix: str = "", running: Collection[Term] = ()) -> Response:
         """Polls until the sidecar responds.
 
         If a response grants a term but took longer than the poll interval, much of its validity is used up, and new
         work would lose the lease almost immediately. In that case it polls once more, unless work is already running.
         """
-        send = functools.partial(self.poll_once, running, suffix, wait, is_long_running=True)
-        response = await self.sidecar.read_lock_state(self.lock, mode, send)
-        if self._lock_state.had_worker_in_parent_at_fork and not response.body.get("pollAfterMs"):
-            raise NestedError(f"the parent of this process runs work for {self.lock}; upgrade the sidecar")
-        self.record_poll_interval(response)
+        response = await self._poll_until_response(mode, suffix, running)
         has_term = response.body.get("fencingToken") or response.body.get("shards")
-        if has_term and not running and 0 < self.poll_after < now() - response.sent_at:
-            response = await self.sidecar.read_lock_state(self.lock, mode, send)
-            self.record_poll_interval(response)
+        if has_term and not running and now() - response.sent_at > self.poll_after:
+            return await self._poll_until_response(mode, suffix, running)
+        return response
+
+    async def _poll_until_response(self, mode: str, suffix: str, running: Collection[Term]) -> Response:
+        """Polls until the sidecar responds, and refuses a sidecar that ignores worker IDs.
+
+        Only such a sidecar omits ``pollAfterMs``. It reports its pod's terms to every process, so all of them would
+        work at once.
+        """
+        send = functools.partial(self.poll_once, running, suffix, is_long_running=True)
+        response = await self.sidecar.read_lock_state(self.lock, mode, send)
+        if "pollAfterMs" not in response.body:
+            raise HoldfastError(
+                f"{self.lock}: the sidecar is too old to tell processes apart; upgrade Holdfast, and restart the pod"
+            )
+        self.record_poll_interval(response)
         return response
 
     def record_poll_interval(self, response: Response) -> None:
-        """Stores the poll interval of a response. If there is none, warns once that the sidecar is too old."""
         self.poll_after = response.body.get("pollAfterMs", 0) / 1000
-        if not self.poll_after:
-            self.warn_once(
-                "%s: the sidecar is too old to tell processes apart, so run this work in only one process of the pod,"
-                " or upgrade the sidecar"
-            )
 
     def warn_once(self, message: str) -> None:
         """Logs a warning once per lock and process. ``message`` has one ``%s`` for the lock's name."""

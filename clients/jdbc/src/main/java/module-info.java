@@ -1,9 +1,4 @@
-/*
- * A DataSource that checks fencing tokens.
- *
- * Earlier releases of this jar were automatic modules. For compatibility, the module keeps that name and stays open to
- * reflection.
- */
+/* A DataSource that checks fencing tokens. */
 open module holdfast.jdbc {
     requires transitive holdfast.client;
     requires transitive java.sql;

@@ -1,9 +1,4 @@
-/*
- * A lock provider for ShedLock.
- *
- * Earlier releases of this jar were automatic modules. For compatibility, the module keeps that name and stays open to
- * reflection.
- */
+/* A lock provider for ShedLock. */
 open module holdfast.shedlock {
     requires transitive holdfast.client;
     requires transitive net.javacrumbs.shedlock.core;

@@ -16,12 +16,9 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.stream.Stream;
 import org.awaitility.Awaitility;
-import org.junit.jupiter.api.DynamicTest;
 import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.TestFactory;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
@@ -38,9 +35,48 @@ abstract class ClientContract extends Scenarios implements FaultlessContract {
         });
     }
 
-    @TestFactory
-    Stream<DynamicTest> triesWithFaults() {
-        return hasClientsSinceFormat5() ? TryScenarios.withFaults(bed) : Stream.empty();
+    @Test
+    void lostResponsesChangeNoResultOfATry() {
+        bed.run(each -> {
+            Set<String> seen = ConcurrentHashMap.newKeySet();
+            AtomicBoolean isNew = new AtomicBoolean();
+            each.proxy().requestFilter = (_, body) -> {
+                isNew.set(seen.add(body.replaceAll("\"requestId\": ?\"[^\"]*\"", "")));
+                return body;
+            };
+            each.proxy().responseFilter = (_, body) -> {
+                if (isNew.get()) {
+                    throw new IOException("the first response to each kind of request is lost");
+                }
+                return body;
+            };
+            assertThat(tryLongLeaseKey(each, "return", "-lost").result()).isEqualTo("ok");
+            holdLongLeaseKey(each, "-lost");
+
+            each.inB("key", "hold", LONG_TIMEOUT, "lost").await("start", 1);
+            seen.clear();
+            assertThat(each.inA("try", "return", ZERO, "lost").result()).isEqualTo("held");
+        });
+    }
+
+    @Test
+    void tryTakesTheKeyOfACrashedHolder() throws IOException {
+        try (var crashing = bed.sidecar("crashing")) {
+            bed.run(each -> {
+                String path = "/v1/locks/" + each.lock("try") + "/keys/crashed/acquire";
+                Awaitility.await()
+                        .atMost(LONG_TIMEOUT)
+                        .ignoreExceptions()
+                        .until(() -> crashing.send("POST", path, "{\"autoRenew\":true}")
+                                        .get()
+                                        .statusCode()
+                                == 201);
+                bed.injectRecoverableFault(crashing::kill);
+                Thread.sleep(LEASE.plus(LEASE.dividedBy(2)));
+
+                assertThat(each.inA("try", "return", ZERO, "crashed").result()).isEqualTo("ok");
+            });
+        }
     }
 
     @Test
@@ -106,7 +142,7 @@ abstract class ClientContract extends Scenarios implements FaultlessContract {
                 }
                 return body;
             };
-            for (String kind : keyKinds()) {
+            for (String kind : KEY_KINDS) {
                 for (Duration wait : List.of(ZERO, SHORT)) {
                     seen.clear();
                     assertThat(each.inA(kind, "return", wait, "lost").result())
@@ -140,18 +176,13 @@ abstract class ClientContract extends Scenarios implements FaultlessContract {
             bed.a
                     .send("POST", "/v1/locks/" + each.lock("leader") + "/resign", delayed.take())
                     .join();
-            if (hasWorkers()) {
-                // The first worker has fallen silent, so its own pod may have begun the next term.
-                List<Call> calls = List.of(second, rival.call());
-                Awaitility.await()
-                        .atMost(LONG_TIMEOUT)
-                        .until(() -> !Call.running(calls).isEmpty());
-                assertThat(Call.running(calls).getFirst().number()).isGreaterThan(first.token());
-                assertThat(second.entries("stop")).isEmpty();
-            } else {
-                rival.await("start");
-                assertThat(second.entries("start")).isEmpty();
-            }
+            // The first worker has fallen silent, so its own pod may have begun the next term.
+            List<Call> calls = List.of(second, rival.call());
+            Awaitility.await()
+                    .atMost(LONG_TIMEOUT)
+                    .until(() -> !Call.running(calls).isEmpty());
+            assertThat(Call.running(calls).getFirst().number()).isGreaterThan(first.token());
+            assertThat(second.entries("stop")).isEmpty();
         });
     }
 
@@ -159,7 +190,7 @@ abstract class ClientContract extends Scenarios implements FaultlessContract {
     @ValueSource(strings = {"request", "wait", "response"})
     void cancelledAcquisitionHoldsNothing(String moment) {
         bed.run(each -> {
-            for (String kind : keyKinds()) {
+            for (String kind : KEY_KINDS) {
                 CountDownLatch reached = new CountDownLatch(1);
                 CountDownLatch cancelled = new CountDownLatch(moment.equals("wait") ? 0 : 1);
                 ResponseProxy.Filter pause = (head, body) -> {
@@ -215,7 +246,7 @@ abstract class ClientContract extends Scenarios implements FaultlessContract {
             failover(each, "STOP", "hold");
         });
 
-        int fences = 1 + LanguageClients.SHARDS + (keyKinds().contains("keys") ? 3 : 1);
+        int fences = 1 + LanguageClients.SHARDS + 3;
         assertThat(overlaps).hasSize(fences * bed.count());
     }
 

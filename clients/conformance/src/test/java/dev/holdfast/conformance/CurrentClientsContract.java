@@ -13,13 +13,8 @@ import java.util.List;
 import java.util.Random;
 import org.junit.jupiter.api.Test;
 
-/** Further scenarios without faults, which released clients or sidecars do not pass. */
+/** Further scenarios without faults. They run only with the current clients and sidecar, and in memory. */
 interface CurrentClientsContract extends FaultlessContract {
-    @Override
-    default boolean hasWorkers() {
-        return true;
-    }
-
     @Test
     default void allLanguagesTakeSeveralKeysInAnyOrder() throws IOException {
         List<JsonObject> vectors = FaultlessContract.vectors();

@@ -10,6 +10,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import org.awaitility.Awaitility;
+import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -48,13 +49,21 @@ class CurrentSidecarTest extends ClientContract implements CurrentClientsContrac
         });
     }
 
-    /** The sidecars that refuse it run only in slices. */
-    @Test
-    void triesFallBackIfTheSidecarRefusesOverdue() {
+    /** Such a sidecar reports its pod's terms to every process. Its responses have no poll interval. */
+    @Order(RUN_LAST_ORDER)
+    @ParameterizedTest
+    @ValueSource(strings = {"leader", "shards"})
+    void workerRefusesASidecarThatIgnoresItsId(String kind) {
         bed.run(each -> {
-            each.proxy().requestFilter = TryScenarios.WITHOUT_OVERDUE;
-            TryScenarios.heldKeyIsRefusedDespiteItsRelease(each);
-            TryScenarios.splitVotesAreRepeatedButAKeptKeyIsNot(each);
+            bed.injectFaultAndReplacePods(() -> {}); // A refused worker keeps the terms that this sidecar gives it.
+            each.proxy().responseFilter = (_, body) -> body.replace("pollAfterMs", "unknown");
+
+            Call call = each.inA(kind, "hold", LONG_TIMEOUT);
+
+            assertThat(call.result()).isEqualTo("refused");
+            assertThat(call.entries("start")).isEmpty();
+            assertThat(call.entries("refusal").getFirst().name())
+                    .contains(each.lock(kind), "the sidecar is too old", "restart the pod");
         });
     }
 

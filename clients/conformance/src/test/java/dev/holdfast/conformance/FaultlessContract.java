@@ -20,37 +20,28 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Random;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.awaitility.Awaitility;
-import org.junit.jupiter.api.DynamicTest;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.TestFactory;
 
 /** The scenarios that need no faults, so the locks in memory must pass them too. */
 interface FaultlessContract {
     /** A key that a client has leaked would stay held for longer. */
     Duration SHORT = LEASE.dividedBy(2);
 
+    /** The calls for one key and for several. */
+    List<String> KEY_KINDS = List.of("key", "keys");
+
     LanguageClients languages();
 
-    /** Such clients have the call "try", and share one poll among the Leader locks of a process. */
-    boolean hasClientsSinceFormat5();
-
-    /** The calls for keys that pod a's sidecar knows. */
-    default List<String> keyKinds() {
-        return List.of("key", "keys");
-    }
-
-    /** Whether both the clients and pod a's sidecar know workers. */
-    default boolean hasWorkers() {
-        return false;
-    }
-
     default List<Holder> holders(Language each, String behavior) {
-        return Stream.concat(Stream.of("leader", "shards"), keyKinds().stream())
+        return Stream.concat(Stream.of("leader", "shards"), KEY_KINDS.stream())
                 .map(kind -> holder(each, kind, behavior))
                 .toList();
     }
@@ -72,7 +63,7 @@ interface FaultlessContract {
     default void heldKeyAndWrongCallsHaveTheirOwnErrors() {
         languages().run(each -> {
             each.inB("key", "hold", LONG_TIMEOUT, "taken").await("start", 1);
-            for (String kind : keyKinds()) {
+            for (String kind : KEY_KINDS) {
                 for (Duration wait : List.of(ZERO, Duration.ofMillis(200))) {
                     Call call = each.inA(kind, "return", wait, "taken", "free");
                     assertThat(call.result()).isEqualTo("held");
@@ -94,9 +85,73 @@ interface FaultlessContract {
         });
     }
 
-    @TestFactory
-    default Stream<DynamicTest> tries() {
-        return hasClientsSinceFormat5() ? TryScenarios.withoutFaults(languages()) : Stream.empty();
+    /** This lock's lease is long, so no renewal ends a watch, and no leaked key expires unnoticed. */
+    default Call tryLongLeaseKey(Language each, String behavior, String key) {
+        return each.a().call("try", "lasting", behavior, ZERO, each.name() + key);
+    }
+
+    default Call holdLongLeaseKey(Language each, String key) {
+        Call holder = each.b().call("key", "lasting", "hold", LEASE.dividedBy(2), each.name() + key);
+        holder.await("start", 1);
+        return holder;
+    }
+
+    @Test
+    default void tryOfAFreeKeyRuns() {
+        languages().run(each -> {
+            assertThat(tryLongLeaseKey(each, "return", "-free").result()).isEqualTo("ok");
+            assertThat(tryLongLeaseKey(each, "throw", "-free").result()).isEqualTo("thrown");
+            assertThat(tryLongLeaseKey(each, "nest", "-free").result()).isEqualTo("nested");
+            if (!each.name().equals("java")) { // Its call has no parameter for a wait.
+                assertThat(each.inA("try", "return", LONG_TIMEOUT, "free").result())
+                        .isEqualTo("refused");
+            }
+        });
+    }
+
+    @Test
+    default void tryOfAHeldKeyIsRefusedDespiteItsRelease() {
+        languages().run(each -> {
+            Call holder = holdLongLeaseKey(each, "-held");
+            CountDownLatch refused = new CountDownLatch(1);
+            each.proxy().responseFilter = (_, body) -> {
+                if (body.contains("\"holder\"")) {
+                    refused.countDown();
+                }
+                return body;
+            };
+
+            Call call = tryLongLeaseKey(each, "return", "-held");
+            // A call that only watches the holder gets no refusal. In memory, it would watch for three seconds.
+            boolean wasRefused = refused.await(2500, TimeUnit.MILLISECONDS);
+            holder.cancel().result();
+
+            assertThat(call.result()).isEqualTo("held");
+            assertThat(call.entries("start")).isEmpty();
+            assertThat(wasRefused).isTrue();
+            holdLongLeaseKey(each, "-held");
+        });
+    }
+
+    @Test
+    default void oneOfSimultaneousTriesRuns() {
+        languages().run(each -> {
+            for (int round = 0; round < 3; round++) {
+                String key = "simultaneous-" + round;
+                List<Call> calls = IntStream.range(0, 6)
+                        .mapToObj(i ->
+                                (i % 2 == 0 ? each.a() : each.b()).call("try", each.lock("try"), "hold", ZERO, key))
+                        .toList();
+                Awaitility.await()
+                        .atMost(LONG_TIMEOUT)
+                        .until(() -> calls.stream()
+                                .allMatch(call -> !call.entries("start").isEmpty()
+                                        || !call.entries("result").isEmpty()));
+
+                assertThat(calls.stream().map(call -> call.cancel().result()))
+                        .containsExactlyInAnyOrder("cancelled", "held", "held", "held", "held", "held");
+            }
+        });
     }
 
     @Test
@@ -124,34 +179,20 @@ interface FaultlessContract {
         languages().run(each -> {
             List<Holder> holders = holders(each, Long.toString(LEASE.toMillis() + 1000));
             holders.forEach(holder -> holder.call().cancel());
-            // The Java client begins to hand its shards over at once, and such a hand-over waits only for a worker.
-            rivals(holders.stream()
-                            .filter(holder ->
-                                    hasWorkers() || !each.lock(holder.kind()).equals("java-shards"))
-                            .toList())
-                    .forEach(rival -> rival.await("start"));
+            rivals(holders).forEach(rival -> rival.await("start"));
         });
     }
 
     @Test
     default void workThatThrowsReleasesItsLock() {
         languages().run(each -> {
-            for (String kind : keyKinds()) {
+            for (String kind : KEY_KINDS) {
                 assertThat(holder(each, kind, "throw").call().result()).isEqualTo("thrown");
                 assertFree(each, kind, "second");
             }
             Holder leader = holder(each, "leader", "throw");
             assertThat(leader.call().result()).isEqualTo("thrown");
-            Call rival = leader.rival().call();
-            Awaitility.await().atMost(LONG_TIMEOUT).until(() -> {
-                // Without workers, pod a may be first to take the next term, and would keep it.
-                Long token = new JsonObject(send("GET", each.urlOfA() + "/v1/locks/" + each.lock("leader")))
-                        .getLong("fencingToken");
-                if (!hasWorkers() && token != null && token > leader.token()) {
-                    handOver(each.urlOfA(), each.lock("leader"));
-                }
-                return !rival.entries("start").isEmpty();
-            });
+            leader.rival().await("start");
             assertThat(holder(each, "shards", "throw").call().await("start", 4))
                     .extracting(entry -> entry.name() + entry.number())
                     .doesNotHaveDuplicates();
@@ -170,7 +211,7 @@ interface FaultlessContract {
     @Test
     default void nestedCallIsRefused() {
         languages().run(each -> {
-            for (String kind : keyKinds()) {
+            for (String kind : KEY_KINDS) {
                 assertThat(holder(each, kind, "nest").call().result()).isEqualTo("nested");
             }
             assertThat(holder(each, "leader", "nest").call().result()).isEqualTo("nested");

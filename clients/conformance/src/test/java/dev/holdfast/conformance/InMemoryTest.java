@@ -48,9 +48,4 @@ class InMemoryTest implements CurrentClientsContract {
     public LanguageClients languages() {
         return pods;
     }
-
-    @Override
-    public boolean hasClientsSinceFormat5() {
-        return true;
-    }
 }

@@ -5,21 +5,11 @@ import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Tag;
 
-/** Both pods run the clients of 822b3278, with the current sidecar. */
+/** Both pods run the clients of the last release, with the current sidecar. */
 @Tag("slice-last-release")
 class ReleasedClientsTest extends ClientContract {
     @Override
     Map<String, List<String>> drivers(Path scratch) throws Exception {
-        return Released.drivers("822b3278", scratch);
-    }
-
-    @Override
-    public boolean hasClientsSinceFormat5() {
-        return true;
-    }
-
-    @Override
-    public boolean hasWorkers() {
-        return true;
+        return Released.drivers(scratch);
     }
 }

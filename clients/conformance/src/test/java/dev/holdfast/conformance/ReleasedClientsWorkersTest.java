@@ -5,17 +5,12 @@ import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Tag;
 
-/** The workers of both pods are clients of 822b3278, with the current sidecar. */
+/** The workers of both pods are clients of the last release, with the current sidecar. */
 @Tag("slice-last-release")
 class ReleasedClientsWorkersTest extends WorkersContract {
     @Override
     Map<String, List<String>> drivers(Path scratch) throws Exception {
-        return Released.drivers("822b3278", scratch);
-    }
-
-    @Override
-    public boolean hasClientsSinceFormat5() {
-        return true;
+        return Released.drivers(scratch);
     }
 
     @Override

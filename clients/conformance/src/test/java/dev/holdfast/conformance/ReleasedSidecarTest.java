@@ -4,16 +4,11 @@ import java.nio.file.Path;
 import java.util.List;
 import org.junit.jupiter.api.Tag;
 
-/** Pod a runs the sidecar from the image of 822b3278. One slice of CI starts this test by its name. */
+/** Pod a runs the sidecar from the image of the last release. One slice of CI starts this test by its name. */
 @Tag("alone")
 class ReleasedSidecarTest extends RollbackContract {
     @Override
     List<String> sidecarOptions(Path scratch) throws Exception {
-        return Released.sidecar("822b3278", scratch);
-    }
-
-    @Override
-    public boolean hasWorkers() {
-        return true;
+        return Released.sidecar(scratch);
     }
 }

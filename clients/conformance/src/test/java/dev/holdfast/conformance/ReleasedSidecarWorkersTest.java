@@ -4,12 +4,12 @@ import java.nio.file.Path;
 import java.util.List;
 import org.junit.jupiter.api.Tag;
 
-/** Today's workers use the sidecar of 822b3278 in pod a. One slice of CI starts this test by its name. */
+/** Today's workers use the sidecar of the last release in pod a. One slice of CI starts this test by its name. */
 @Tag("alone")
 class ReleasedSidecarWorkersTest extends WorkersContract {
     @Override
     List<String> sidecarOptions(Path scratch) throws Exception {
-        return Released.sidecar("822b3278", scratch);
+        return Released.sidecar(scratch);
     }
 
     @Override

@@ -213,10 +213,8 @@ abstract class WorkersContract extends Scenarios {
             assertThat(count(counted, "Holdfast-Tokens|fencingToken"))
                     .as("the share of its leaders")
                     .isBetween((long) leading.size(), 20L * seconds * leading.size() / elections);
-            if (hasClientsSinceFormat5() && options.isEmpty()) {
-                assertThat(counted).as("shared requests").hasSizeLessThanOrEqualTo(2 * seconds);
-                assertThat(count(requests, "/events")).as("further streams").isZero();
-            }
+            assertThat(counted).as("shared requests").hasSizeLessThanOrEqualTo(2 * seconds);
+            assertThat(count(requests, "/events")).as("further streams").isZero();
         });
     }
 

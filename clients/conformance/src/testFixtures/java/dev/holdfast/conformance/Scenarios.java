@@ -40,7 +40,6 @@ abstract class Scenarios {
     List<String> options;
     private Map<String, List<String>> drivers;
     private Path folder;
-    private boolean hasClientsSinceFormat5;
 
     /** The options of the JVM of pod a's sidecar. Pod b always has the current one. */
     List<String> sidecarOptions(Path scratch) throws Exception {
@@ -49,12 +48,7 @@ abstract class Scenarios {
 
     /** The command of each language's driver. A test of released clients overrides it. */
     Map<String, List<String>> drivers(Path scratch) throws Exception {
-        hasClientsSinceFormat5 = true;
         return Driver.build();
-    }
-
-    public boolean hasClientsSinceFormat5() {
-        return hasClientsSinceFormat5;
     }
 
     Duration lease() {

@@ -49,12 +49,7 @@ final class AcquireRequest implements Supplier<CompletableFuture<Response>> {
         if (!hasLastAttemptFailed()) {
             return CompletableFuture.completedFuture(null);
         }
-        // An older sidecar does not know cancellations, and rejects this one as a duplicate request. In that case,
-        // repeat the original request, which returns its lease at once if it has one.
         return sendWithTimeout(waitOptions.asCancellation(), Holdfast.DEFAULT_RETRY_TIMEOUT)
-                .thenCompose(response -> response instanceof Response.DuplicateRequest
-                        ? sendWithTimeout(waitOptions, Duration.ofSeconds(1))
-                        : CompletableFuture.completedFuture(response))
                 .thenAccept(response -> {
                     if (response instanceof Held held) {
                         release.accept(held);

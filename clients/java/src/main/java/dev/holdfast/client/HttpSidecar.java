@@ -9,8 +9,6 @@ import dev.holdfast.client.Sidecar.Response.NotHeld;
 import dev.holdfast.client.Sidecar.Response.ShardAssignment;
 import dev.holdfast.client.Sidecar.WaitOptions;
 import java.io.IOException;
-import java.lang.System.Logger;
-import java.lang.System.Logger.Level;
 import java.lang.ref.WeakReference;
 import java.net.URI;
 import java.net.URLEncoder;
@@ -31,7 +29,6 @@ import java.util.TreeMap;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
-import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
@@ -44,18 +41,22 @@ import org.jspecify.annotations.Nullable;
  */
 final class HttpSidecar implements Sidecar {
 
-    private static final Logger LOG = System.getLogger(Holdfast.class.getName());
-
     /** How long a response may take, in addition to the wait that the request specifies. */
     private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(10);
 
     /** The largest {@code leaseDuration} that a lock can have, which is also the largest {@code lockDelay}. */
     private static final Duration MAX_LEASE_OR_LOCK_DELAY = Duration.ofMinutes(10);
 
+    /**
+     * The query of a standby's poll. The sidecar responds to a worker at once, whatever the query. But with
+     * {@code until}, a lock of mode Shards rejects the poll, instead of moving shards to a caller that will never work
+     * on them. The timeout keeps a sidecar that ignores worker IDs from delaying its response, and so its refusal.
+     */
+    private static final String CAMPAIGN_QUERY = "?until=held&timeout=1ms";
+
     private final URI address;
 
     private final SharedHttpClient client;
-    private final AtomicBoolean hasWarnedThatSidecarIgnoresWorkerIds;
 
     /**
      * The client's original instance, from which {@link #forWorker} derives one for each worker (a call of
@@ -88,7 +89,6 @@ final class HttpSidecar implements Sidecar {
         }
         this.address = address;
         this.client = new SharedHttpClient();
-        this.hasWarnedThatSidecarIgnoresWorkerIds = new AtomicBoolean();
         this.rootSidecar = this;
         this.worker = null;
     }
@@ -96,7 +96,6 @@ final class HttpSidecar implements Sidecar {
     private HttpSidecar(HttpSidecar rootSidecar, WorkerState worker) {
         this.address = rootSidecar.address;
         this.client = rootSidecar.client;
-        this.hasWarnedThatSidecarIgnoresWorkerIds = rootSidecar.hasWarnedThatSidecarIgnoresWorkerIds;
         this.rootSidecar = rootSidecar;
         this.worker = worker;
     }
@@ -184,10 +183,6 @@ final class HttpSidecar implements Sidecar {
         ResponseParser<Response> responseParser = (status, body) -> switch (status) {
             case 200, 201 -> parseHeld(body);
             case 204 -> waitOptions.isCancellation() ? new NotHeld("cancelled", false) : null;
-            case 400 ->
-                waitOptions.waitFor().equals(WaitOptions.WAIT_ONLY_IF_RENEWAL_IS_OVERDUE)
-                        ? new Response.UnsupportedWaitFor()
-                        : null;
             case 409 -> body.has("holder") ? parseNotHeld(body) : new Response.DuplicateRequest();
             default -> null;
         };
@@ -204,10 +199,14 @@ final class HttpSidecar implements Sidecar {
     }
 
     @Override
-    public CompletableFuture<Response> pollLeadership(String lock, Duration timeout) {
+    public CompletableFuture<Response> pollLeadership(String lock) {
+        return pollLeadership(lock, CAMPAIGN_QUERY);
+    }
+
+    private CompletableFuture<Response> pollLeadership(String lock, String query) {
         Campaign own = campaign;
         if (own == null || !own.pollBatcher.isBatching()) {
-            return pollLeadershipUnbatched(lock, timeout);
+            return pollLeadershipUnbatched(lock, query);
         }
         // Complete the result manually instead of with thenCompose. A chained future would wrap failures in a
         // CompletionException, and cancelling it would not cancel the poll.
@@ -218,9 +217,13 @@ final class HttpSidecar implements Sidecar {
             if (failure != null) {
                 result.completeExceptionally(failure);
             } else if (body.isPresent()) {
-                result.complete(parseLeadership(lock, body.get()));
+                try {
+                    result.complete(parseLeadership(lock, body.get()));
+                } catch (HoldfastException refused) {
+                    result.completeExceptionally(refused);
+                }
             } else {
-                forwardCompletion(pollLeadershipUnbatched(lock, timeout), result);
+                forwardCompletion(pollLeadershipUnbatched(lock, query), result);
             }
         });
         return result;
@@ -237,11 +240,10 @@ final class HttpSidecar implements Sidecar {
         });
     }
 
-    private CompletableFuture<Response> pollLeadershipUnbatched(String lock, Duration timeout) {
+    private CompletableFuture<Response> pollLeadershipUnbatched(String lock, String query) {
         Optional.ofNullable(campaign).ifPresent(own -> own.workerEventStream.start());
-        String query = timeout.isZero() ? "" : "?until=held&timeout=" + timeout.toMillis() + "ms";
         return sendAsync(
-                newRequest(lockPath(lock) + query).timeout(timeout.plus(REQUEST_TIMEOUT)),
+                newRequest(lockPath(lock) + query).timeout(REQUEST_TIMEOUT),
                 (status, body) -> status == 200 ? parseLeadership(lock, body) : null);
     }
 
@@ -249,14 +251,14 @@ final class HttpSidecar implements Sidecar {
         if (body.text("mode").equals("Shards")) {
             throw new HoldfastException(lock + " has mode Shards and no leader; call shards(\"" + lock + "\")", null);
         }
-        updateWorkerTimingsAndWarnOfOldSidecar(lock, body);
+        updateWorkerTimingsOrRefuseSidecar(lock, body);
         return body.number("fencingToken") > 0 ? parseHeld(body) : new NotHeld("this pod no longer leads", false);
     }
 
     @Override
     public CompletableFuture<Response> renew(String lock, Held held) {
         if (held.leaseId().isEmpty()) {
-            return pollLeadership(lock, Duration.ZERO);
+            return pollLeadership(lock, "");
         }
         return sendAsync(
                 newPostRequest("/v1/leases/" + held.leaseId() + "/renew", "{}").timeout(REQUEST_TIMEOUT),
@@ -354,7 +356,7 @@ final class HttpSidecar implements Sidecar {
                 (status, body) -> {
                     String mode = body.text("mode");
                     if (status == 200 && mode.equals("Shards")) {
-                        updateWorkerTimingsAndWarnOfOldSidecar(lock, body);
+                        updateWorkerTimingsOrRefuseSidecar(lock, body);
                         return parseShardAssignment(body);
                     }
                     // Detect a lock that is not of mode Shards. For such a lock, the sidecar responds with 200 and the
@@ -416,20 +418,24 @@ final class HttpSidecar implements Sidecar {
         return request;
     }
 
-    private void updateWorkerTimingsAndWarnOfOldSidecar(String lock, Value response) {
-        if (worker != null) {
-            worker.setPollInterval(Duration.ofMillis(response.number("pollAfterMs")));
-            worker.setLeaseDurationAndHandOverTimeout(
-                    Duration.ofMillis(response.number("leaseDurationMs")),
-                    Duration.ofMillis(response.number("handOverTimeoutMs")));
-            if (worker.sidecarIgnoresWorkerIds() && !hasWarnedThatSidecarIgnoresWorkerIds.getAndSet(true)) {
-                LOG.log(
-                        Level.WARNING,
-                        "{0}: the sidecar is too old to tell processes apart, so run this work in only one process of"
-                                + " the pod, or upgrade the sidecar",
-                        lock);
-            }
+    /**
+     * Stores the timings from the response to a worker's poll, and refuses a sidecar that ignores worker IDs. Only such
+     * a sidecar omits {@code pollAfterMs}. It reports its pod's terms to every process, so all of them would work at
+     * once.
+     */
+    private void updateWorkerTimingsOrRefuseSidecar(String lock, Value response) {
+        if (worker == null) {
+            return;
         }
+        if (!response.has("pollAfterMs")) {
+            throw new HoldfastException(
+                    lock + ": the sidecar is too old to tell processes apart; upgrade Holdfast, and restart the pod",
+                    null);
+        }
+        worker.setPollInterval(Duration.ofMillis(response.number("pollAfterMs")));
+        worker.setLeaseDurationAndHandOverTimeout(
+                Duration.ofMillis(response.number("leaseDurationMs")),
+                Duration.ofMillis(response.number("handOverTimeoutMs")));
     }
 
     private HttpRequest.Builder newPostRequest(String path, String json) {
@@ -493,12 +499,11 @@ final class HttpSidecar implements Sidecar {
     private Exception toException(int status, Value body) {
         String detail = body.text("detail");
         String why = detail.isEmpty() ? address + " returned " + status + ", so it is not a Holdfast sidecar" : detail;
-        // Sidecars up to 0.0.4 send no error code, so the detail text is checked too.
         String code = body.text("code");
-        if (code.equals("LockHasShards") || detail.contains("has mode Shards")) {
+        if (code.equals("LockHasShards")) {
             return new HoldfastException(detail + ", or in Java with holdfast.shards(lock).run", null);
         }
-        if (code.equals("NoSuchPath") || detail.startsWith("no such path")) {
+        if (code.equals("NoSuchPath")) {
             return new HoldfastException(
                     "the sidecar is too old for this call; upgrade Holdfast, and restart the pod", null);
         }
@@ -530,12 +535,7 @@ final class HttpSidecar implements Sidecar {
     }
 
     private static NotHeld parseNotHeld(Value json) {
-        boolean isKept = json.number("keptForMs") > 0;
-        return new NotHeld(
-                json.text("detail"),
-                isKept,
-                !isKept && json.get("holder").fields().isEmpty(),
-                Duration.ofMillis(json.number("retryAfterMs")));
+        return new NotHeld(json.text("detail"), json.number("keptForMs") > 0);
     }
 
     private static ShardAssignment parseShardAssignment(Value json) {

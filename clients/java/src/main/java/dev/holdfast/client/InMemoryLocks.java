@@ -29,6 +29,9 @@ public final class InMemoryLocks {
     /** The validity of each grant. It equals a sidecar's default lease, so that a slow test does not lose its lock. */
     static final Duration LEASE_DURATION = Duration.ofSeconds(10);
 
+    /** How long the poll of a standby waits for the leadership. */
+    private static final Duration LONG_POLL_TIMEOUT = Duration.ofSeconds(30);
+
     private static final Logger LOG = System.getLogger(InMemoryLocks.class.getName());
     private static final int MAX_KEYS_PER_CALL = 16;
 
@@ -169,18 +172,13 @@ public final class InMemoryLocks {
         }
 
         @Override
-        public boolean delaysHandOverWhileWorkerPolls(WorkerState worker) {
-            return true;
-        }
-
-        @Override
         public CompletableFuture<Boolean> ping() {
             return CompletableFuture.completedFuture(true);
         }
 
         @Override
-        public CompletableFuture<Response> pollLeadership(String lock, Duration timeout) {
-            return lockFor(lock, "").acquire("", WaitOptions.atMost(timeout));
+        public CompletableFuture<Response> pollLeadership(String lock) {
+            return lockFor(lock, "").acquire("", WaitOptions.atMost(LONG_POLL_TIMEOUT));
         }
 
         @Override

@@ -14,7 +14,6 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
-import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.Function;
@@ -140,10 +139,7 @@ final class KeyCall {
 
     /** Acquires one key only if it is free or its holder has crashed. It does not wait for a live holder. */
     Optional<Lease> tryAcquire() throws InterruptedException {
-        RequestSender requestSender = () -> {
-            TimestampedResponse reply = sendNewRequest(WaitOptions.waitingOnlyIfRenewalIsOverdue());
-            return reply.response() instanceof Response.UnsupportedWaitFor ? emulateTryAcquireOnOlderSidecar() : reply;
-        };
+        RequestSender requestSender = () -> sendNewRequest(WaitOptions.waitingOnlyIfRenewalIsOverdue());
         return newQueuedCall()
                 .sendWithoutQueueing(() -> acquireWithRetries(requestSender, true))
                 .lease();
@@ -163,34 +159,6 @@ final class KeyCall {
     Optional<Lease> tryAcquire(Duration timeout) throws InterruptedException {
         hasHardTimeout = true;
         return timeout.isZero() || timeout.isNegative() ? tryAcquire() : acquire(timeout);
-    }
-
-    /**
-     * Emulates {@link #tryAcquire()}, which must fail if the key has a live holder, on an older sidecar that lacks the
-     * request option {@code waitFor: overdue}. It sends a non-waiting request and, if the key is held, a second request
-     * that waits for the holder's next renewal. If the second request is granted before the holder's lease would have
-     * expired, the holder was alive and has released the key. In that case this method releases the key again, and
-     * returns the refusal of the first request.
-     */
-    private TimestampedResponse emulateTryAcquireOnOlderSidecar() throws InterruptedException {
-        TimestampedResponse first = sendNewRequest(WaitOptions.atMost(Duration.ZERO));
-        while (first.response() instanceof NotHeld refused
-                && refused.isVoteSplit()
-                && clock.nanoTime() - startedAtNanos < Holdfast.DEFAULT_RETRY_TIMEOUT.toNanos()) {
-            Thread.sleep(ThreadLocalRandom.current().nextLong(Holdfast.RETRY_DELAY.toMillis()));
-            first = sendNewRequest(WaitOptions.atMost(Duration.ZERO));
-        }
-        if (!(first.response() instanceof NotHeld refused) || refused.isBlockedByKeepFor() || refused.isVoteSplit()) {
-            return first;
-        }
-        TimestampedResponse second = sendNewRequest(WaitOptions.waitingUntilHolderRenews());
-        if (second.response() instanceof Held held
-                && clock.nanoTime() - first.sentAtNanos() < refused.retryAfter().toNanos()) {
-            holdfast.newRenewingLease(lock, leaseName, held, second.sentAtNanos())
-                    .close();
-            return first;
-        }
-        return second;
     }
 
     private interface RequestSender {

@@ -13,12 +13,6 @@ public final class Leader {
 
     private static final Logger LOG = System.getLogger(Leader.class.getName());
 
-    /**
-     * The long-poll timeout: how long the sidecar may delay its response while this process is not the leader. Only an
-     * older sidecar does that; a current one responds at once.
-     */
-    private static final Duration LONG_POLL_TIMEOUT = Duration.ofSeconds(30);
-
     private static final Duration POLL_RETRY_DELAY = Duration.ofMillis(100);
 
     /** Work that returns faster than this causes a warning, because it has probably only started a background task. */
@@ -115,8 +109,7 @@ public final class Leader {
             if (Thread.interrupted()) { // A poll that completes without blocking would miss the interrupt.
                 throw new InterruptedException();
             }
-            TimestampedResponse reply =
-                    worker.poll(holdfast, lock, () -> sidecar.pollLeadership(lock, LONG_POLL_TIMEOUT));
+            TimestampedResponse reply = worker.poll(holdfast, lock, () -> sidecar.pollLeadership(lock));
             if (!(reply.response() instanceof Held held)) {
                 worker.sleepUnlessWoken(worker.pollInterval());
                 return false;
@@ -182,7 +175,7 @@ public final class Leader {
         private void pollDuringTerm(Lease lease, Held held) {
             try {
                 worker.sleepUnlessWoken(lease.renewalOrPollInterval(worker.pollInterval()));
-                while (lease.isHeld() || (!lease.isClosed() && sidecar.delaysHandOverWhileWorkerPolls(worker))) {
+                while (!lease.isClosed()) {
                     worker.sleepUnlessWoken(
                             tryRenewLeadership(lease, held)
                                     ? lease.renewalOrPollInterval(worker.pollInterval())

@@ -303,8 +303,8 @@ public final class Lease implements AutoCloseable {
     }
 
     /**
-     * Returns the {@code maxHold} of a key's lock, as of the last renewal. Empty if the lock has none, if this is not the
-     * lease of a single key, or if the sidecar is too old to report it.
+     * Returns the {@code maxHold} of a key's lock, as of the last renewal. Empty if the lock has none, or if this is not
+     * the lease of a single key.
      *
      * @hidden Only for Holdfast's provider for ShedLock.
      */
@@ -618,7 +618,7 @@ public final class Lease implements AutoCloseable {
     /**
      * Returns the time from one renewal or poll to the next.
      *
-     * @param pollAfter the interval that the sidecar has requested; zero for a key, or if an older sidecar reports none
+     * @param pollAfter the interval that the sidecar has requested; zero for a key, and with the in-memory locks
      */
     Duration renewalOrPollInterval(Duration pollAfter) {
         long usual = pollAfter.isZero()

@@ -55,8 +55,8 @@ final class PollBatcher {
     private @Nullable Runnable closeEventStream;
 
     /**
-     * Whether the workers share a stream and batch their polls. It turns false if the sidecar rejects a batch, as an
-     * older one does, or does not return one result for each poll.
+     * Whether the workers share a stream and batch their polls. It turns false if the sidecar rejects a batch, or
+     * does not return one result for each poll.
      */
     private volatile boolean isBatching;
 

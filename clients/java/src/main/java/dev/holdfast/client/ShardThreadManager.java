@@ -21,11 +21,8 @@ final class ShardThreadManager {
 
     private static final Duration MIN_POLL_INTERVAL = Duration.ofMillis(20);
 
-    /**
-     * The poll interval for an older sidecar, which reports none. It is well below the ten seconds after which a pod
-     * that does not poll loses its shards.
-     */
-    private static final Duration POLL_INTERVAL_FOR_OLDER_SIDECAR = Duration.ofSeconds(3);
+    /** The poll interval for the in-memory locks, which request none. It is well below the validity that they grant. */
+    private static final Duration DEFAULT_POLL_INTERVAL = Duration.ofSeconds(3);
 
     private final String lock;
     private final Holdfast holdfast;
@@ -151,10 +148,15 @@ final class ShardThreadManager {
         return worker;
     }
 
+    /** Returns the longest time between two polls. */
+    Duration maxPollInterval() {
+        Duration requested = workerState.pollInterval();
+        return requested.isZero() ? DEFAULT_POLL_INTERVAL : requested;
+    }
+
     /** Returns the time until the next poll. */
     Duration nextPollDelay() {
-        Duration maxInterval =
-                workerState.sidecarIgnoresWorkerIds() ? POLL_INTERVAL_FOR_OLDER_SIDECAR : workerState.pollInterval();
+        Duration maxInterval = maxPollInterval();
         return runningThreads().stream()
                 .map(ShardThread::lease)
                 .filter(Lease::isHeld)

@@ -165,24 +165,21 @@ public final class ShardedLock {
 
         /**
          * Keeps polling, uninterruptibly, until all work has ended, because the sidecar delays the hand-over of the
-         * shards only as long as these polls arrive. With an older sidecar, which ignores worker IDs, this only waits
-         * for the work.
+         * shards only as long as these polls arrive.
          */
         private void pollUntilAllWorkEnded() {
             Duration delay = Holdfast.RETRY_DELAY;
-            while (!worker.sidecarIgnoresWorkerIds()
-                    && !shardThreads
-                            .whenAllEnded()
-                            .completeOnTimeout(false, delay.toNanos(), TimeUnit.NANOSECONDS)
-                            .join()) {
+            while (!shardThreads
+                    .whenAllEnded()
+                    .completeOnTimeout(false, delay.toNanos(), TimeUnit.NANOSECONDS)
+                    .join()) {
                 Optional<TimestampedResponse> reply = sendBestEffort(() -> sidecar.pollShards(lock, false));
                 reply.ifPresent(it -> {
                     shardThreads.updateRunningShards((ShardAssignment) it.response(), it.sentAtNanos());
                     shardThreads.resignShardsWhoseWorkIsNotRunning((ShardAssignment) it.response(), it.sentAtNanos());
                 });
-                delay = reply.isPresent() ? worker.pollInterval() : Holdfast.RETRY_DELAY;
+                delay = reply.isPresent() ? shardThreads.maxPollInterval() : Holdfast.RETRY_DELAY;
             }
-            shardThreads.whenAllEnded().join();
         }
 
         /**
@@ -203,12 +200,6 @@ public final class ShardedLock {
         private synchronized Optional<TimestampedResponse> sendLeaveRequestOnce() {
             if (!hasSentLeaveRequest) {
                 hasSentLeaveRequest = true;
-                if (worker.sidecarIgnoresWorkerIds()) {
-                    // Close the event stream before sending the leave request. An older sidecar counts the end of a
-                    // stream as a poll, and a poll after the leave request would make the pod a candidate for shards
-                    // again.
-                    closeEventStream.run();
-                }
                 // Try twice, because the sidecar may only have closed an idle connection.
                 leaveResponse = sendBestEffort(() -> sidecar.leaveShardedLock(lock))
                         .or(() -> sendBestEffort(() -> sidecar.leaveShardedLock(lock)));

@@ -24,14 +24,6 @@ interface Sidecar {
     }
 
     /**
-     * Returns whether the sidecar delays a hand-over for as long as this worker (a call of {@link Leader#run} or
-     * {@link ShardedLock#run}) keeps polling. An older sidecar does not.
-     */
-    default boolean delaysHandOverWhileWorkerPolls(WorkerState worker) {
-        return !worker.sidecarIgnoresWorkerIds();
-    }
-
-    /**
      * Lets background threads exit once no request needs them. Requests remain possible, for work that is still
      * stopping.
      */
@@ -46,10 +38,10 @@ interface Sidecar {
     CompletableFuture<Boolean> ping();
 
     /**
-     * Polls a lock of mode Leader. The response says whether the caller leads, and may be delayed for up to
-     * {@code timeout} until it does.
+     * Polls a lock of mode Leader. The response says whether the caller leads. The in-memory locks have no events for a
+     * standby, and delay the response instead.
      */
-    CompletableFuture<Response> pollLeadership(String lock, Duration timeout);
+    CompletableFuture<Response> pollLeadership(String lock);
 
     /**
      * Renews the lease of a key, or polls a leadership. The response says whether this pod still holds it, and for how
@@ -188,8 +180,7 @@ interface Sidecar {
          * @param isHandingOver whether a hand-over has begun, so that the work must stop
          * @param allowsSeveralHolders whether the lock allows several holders
          * @param fencingTokens by key, if several were acquired at once; otherwise empty
-         * @param maxHold how long a key may be held; zero if the lock has no limit, or if an older sidecar does not
-         *     report it
+         * @param maxHold how long a key may be held; zero if the lock has no limit
          */
         record Held(
                 String leaseId,
@@ -232,26 +223,11 @@ interface Sidecar {
         record DuplicateRequest() implements Response {}
 
         /**
-         * The response of a sidecar up to version 0.0.5 to {@link WaitOptions#waitingOnlyIfRenewalIsOverdue}. It does
-         * not know that option, and rejects the request as malformed.
-         */
-        record UnsupportedWaitFor() implements Response {}
-
-        /**
          * The pod does not hold the lock.
          *
          * @param isBlockedByKeepFor whether the last holder released the key with a {@code keepFor} that has not passed yet
-         * @param isVoteSplit whether competing callers have split the votes of the Redis nodes, so that perhaps none of
-         *     them holds the key
-         * @param retryAfter how long the current lease of the key's holder lasts if it is not renewed
          */
-        record NotHeld(String reason, boolean isBlockedByKeepFor, boolean isVoteSplit, Duration retryAfter)
-                implements Response {
-
-            NotHeld(String reason, boolean isBlockedByKeepFor) {
-                this(reason, isBlockedByKeepFor, false, Duration.ZERO);
-            }
-        }
+        record NotHeld(String reason, boolean isBlockedByKeepFor) implements Response {}
 
         /**
          * The shards that are assigned to this pod.

@@ -19,9 +19,7 @@ import java.util.function.Supplier;
  */
 final class WorkerState {
 
-    /**
-     * The hand-over timeout that the client assumes until the sidecar has reported one. An older sidecar never does.
-     */
+    /** The hand-over timeout that the client assumes until the sidecar has reported one. */
     static final Duration DEFAULT_HAND_OVER_TIMEOUT = Duration.ofSeconds(30);
 
     private static final Duration DEFAULT_LEASE_DURATION = Duration.ofSeconds(10);
@@ -64,8 +62,7 @@ final class WorkerState {
     TimestampedResponse poll(Holdfast holdfast, String lock, Supplier<CompletableFuture<Response>> request)
             throws InterruptedException {
         TimestampedResponse reply = holdfast.sendUntilResponse(lock, request);
-        boolean isStale =
-                !sidecarIgnoresWorkerIds() && System.nanoTime() - reply.sentAtNanos() > pollInterval.toNanos();
+        boolean isStale = !pollInterval.isZero() && System.nanoTime() - reply.sentAtNanos() > pollInterval.toNanos();
         boolean hasTerm = reply.response() instanceof Response.Held
                 || (reply.response() instanceof Response.ShardAssignment shardAssignment
                         && !shardAssignment.shards().isEmpty());
@@ -74,7 +71,6 @@ final class WorkerState {
                 : reply;
     }
 
-    /** Stores the poll interval from a response, which is zero if the response has none. */
     void setPollInterval(Duration interval) {
         pollInterval = interval;
     }
@@ -94,19 +90,11 @@ final class WorkerState {
     }
 
     /**
-     * Returns the poll interval that the sidecar has requested, or zero if it {@linkplain #sidecarIgnoresWorkerIds ignores worker
-     * IDs}.
+     * Returns the poll interval that the sidecar has requested. It is zero before the first response, and with the
+     * in-memory locks, which request none.
      */
     Duration pollInterval() {
         return pollInterval;
-    }
-
-    /**
-     * Returns whether the sidecar ignores worker IDs, as an older one does. Such a sidecar reports the leadership to
-     * every process of its pod, and its hand-overs do not wait for stopping work. Also true before the first response.
-     */
-    boolean sidecarIgnoresWorkerIds() {
-        return pollInterval.isZero();
     }
 
     /** Makes the current or the next call of {@link #sleepUnlessWoken} return at once. */

@@ -146,14 +146,8 @@ class HoldfastTest {
     }
 
     @ParameterizedTest
-    @CsvSource({
-        "NoSuchPath, any words, too old",
-        "'', no such path; there are, too old",
-        "LockHasShards, any words, holdfast.shards(lock)",
-        "'', orders has mode Shards, holdfast.shards(lock)"
-    })
-    void adviceFollowsTheCodeOrElseTheWordsOfAReleasedSidecar(String code, String detail, String advice)
-            throws IOException {
+    @CsvSource({"NoSuchPath, any words, too old", "LockHasShards, any words, holdfast.shards(lock)"})
+    void adviceFollowsTheErrorCode(String code, String detail, String advice) throws IOException {
         HttpServer server = HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
         server.createContext("/", exchange -> {
             exchange.sendResponseHeaders(404, 0);

@@ -236,7 +236,9 @@ class ShardedLockTest {
         callers.getFirst().interrupt();
 
         interrupted.take();
+        sidecar.setOwnedShards(); // A poll that still listed the shard after its work would cause a second resignation.
         soon(() -> assertThat(sidecar.resignRequestBodies()).containsExactly("{}"));
+        soon(() -> assertThat(sidecar.requests).contains("GET ?more=false"));
         assertThat(run).isNotDone();
         mayEnd.complete(true);
         assertThatThrownBy(run::get).hasCauseInstanceOf(InterruptedException.class);

@@ -50,7 +50,6 @@ final class QueueScenario implements Sidecar {
             case "cancel" -> clock.interrupt(call(target).thread);
             case "grant" -> call(target).response.complete(call(target).grant());
             case "refuse", "confirm-cancel" -> call(target).response.complete(new NotHeld(action, false));
-            case "ignore-cancel" -> call(target).response.complete(new Response.DuplicateRequest());
             case "fail" -> call(target).response.completeExceptionally(new IOException("no quorum"));
             default -> throw new IllegalArgumentException(action);
         }
@@ -169,7 +168,7 @@ final class QueueScenario implements Sidecar {
     }
 
     @Override
-    public CompletableFuture<Response> pollLeadership(String lock, Duration timeout) {
+    public CompletableFuture<Response> pollLeadership(String lock) {
         throw new UnsupportedOperationException();
     }
 

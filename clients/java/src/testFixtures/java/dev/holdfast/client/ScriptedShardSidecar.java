@@ -53,7 +53,7 @@ final class ScriptedShardSidecar implements AutoCloseable {
     static String state(int of, String shards, String leaving) {
         return """
                 {"lock":"orders","mode":"Shards","state":"Serving","held":false,"of":%d,"validForMs":1,\
-                "shards":[%s],"leaving":[%s],"quorum":{"nodes":3}}""".formatted(of, shards, leaving);
+                "shards":[%s],"leaving":[%s],"pollAfterMs":3000,"quorum":{"nodes":3}}""".formatted(of, shards, leaving);
     }
 
     void setOwnedShards(String... shards) {

@@ -111,7 +111,7 @@ class PostgresTest extends DatabaseContract {
         assertGuardsATenant();
     }
 
-    /** Released versions store such a name as it is, and must find the same row. */
+    /** Existing tables have such a name as it is, so a shortened one would miss its row. */
     @Test
     void longestKeyOfTheSidecarKeepsItsName() throws Exception {
         String key = "k".repeat(256);

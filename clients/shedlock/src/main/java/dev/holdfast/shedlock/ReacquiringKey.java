@@ -20,8 +20,7 @@ import org.jspecify.annotations.Nullable;
  * another pod's run nor that run's {@code lockAtLeastFor}.
  *
  * <p>The lock's {@code maxHold} limits how long a key may be held. The sidecar applies it to each lease separately, so
- * this class enforces it from the first acquisition. An older sidecar does not report the limit's value, but only that
- * the limit has ended a lease. With such a sidecar, each reacquisition gets the full time again.
+ * this class enforces it from the first acquisition.
  */
 final class ReacquiringKey {
 

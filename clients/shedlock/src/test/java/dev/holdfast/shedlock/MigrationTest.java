@@ -53,7 +53,7 @@ class MigrationTest {
     @BeforeAll
     static void start() throws Exception {
         table = new LockTable();
-        pods = new Pods(REPLICAS, List.of());
+        pods = new Pods(REPLICAS);
     }
 
     @AfterAll

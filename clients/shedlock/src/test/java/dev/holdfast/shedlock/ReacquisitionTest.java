@@ -9,21 +9,81 @@ import dev.holdfast.kit.Signals;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.List;
+import java.util.Optional;
+import net.javacrumbs.shedlock.core.ClockProvider;
+import net.javacrumbs.shedlock.core.LockConfiguration;
 import net.javacrumbs.shedlock.core.SimpleLock;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Freezes and kills the processes of a running task, with this build's sidecar. */
+/** Freezes and kills the processes of a running task, with real sidecars. */
 @Tag("slice-java-libraries")
-class ReacquisitionTest extends ReacquisitionContract {
+@TestInstance(TestInstance.Lifecycle.PER_CLASS)
+class ReacquisitionTest {
 
     private static final Duration PATIENCE = Duration.ofSeconds(40);
 
-    @Override
-    List<String> sidecarOptions() {
-        return List.of();
+    private Pods pods;
+    private ProviderLog log;
+
+    @BeforeAll
+    void start() throws Exception {
+        pods = new Pods();
+    }
+
+    @AfterAll
+    void stop() {
+        pods.close();
+    }
+
+    @BeforeEach
+    void collectLog() {
+        log = new ProviderLog();
+    }
+
+    @AfterEach
+    void closeLog() {
+        log.close();
+    }
+
+    @Test
+    void taskGetsItsLockBackAfterAFreezeOfTheSidecarUnlessLockAtMostForHasPassed() throws Exception {
+        SimpleLock running = lock(0, "orders", "nightly").orElseThrow();
+        assertThat(pods.provider(0)
+                        .lock(new LockConfiguration(ClockProvider.now(), "overdue", Pods.LEASE, Duration.ZERO)))
+                .isPresent();
+
+        pods.sidecars.get(0).signal("STOP");
+        try {
+            log.awaitMessage("nightly was lost");
+            log.awaitMessage("overdue was unlocked");
+        } finally {
+            pods.sidecars.get(0).signal("CONT");
+        }
+
+        log.awaitMessage("nightly is held again");
+        assertThat(lock(1, "orders", "nightly")).isEmpty();
+        running.unlock();
+        assertBecomesFree("orders", "nightly");
+        assertBecomesFree("orders", "overdue");
+        assertThat(log.count("overdue is held again")).isZero();
+    }
+
+    @Test
+    void lockThatMaxHoldHasEndedStaysFree() {
+        SimpleLock running = lock(0, "brief", "slow").orElseThrow();
+
+        log.awaitMessage("slow stays unlocked");
+
+        assertThat(log.count("held again")).isZero();
+        assertBecomesFree("brief", "slow");
+        assertThat(running.extend(Duration.ofHours(1), Duration.ZERO)).isEmpty();
     }
 
     @Test
@@ -69,6 +129,18 @@ class ReacquisitionTest extends ReacquisitionContract {
                 .isLessThan(Duration.ofNanos(System.nanoTime() - killed).toMillis() / 500);
         assertThat(lock(1, "orders", "hourly")).isEmpty();
         running.unlock();
+    }
+
+    private Optional<SimpleLock> lock(int pod, String lock, String task) {
+        return pods.provider(pod, lock)
+                .lock(new LockConfiguration(ClockProvider.now(), task, Duration.ofHours(1), Duration.ZERO));
+    }
+
+    private void assertBecomesFree(String lock, String task) {
+        await().atMost(Duration.ofSeconds(30))
+                .until(() -> lock(1, lock, task), Optional::isPresent)
+                .orElseThrow()
+                .unlock();
     }
 
     private boolean isHeld(String lock) {

@@ -3,7 +3,6 @@ package dev.holdfast.shedlock;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.time.Duration;
-import java.util.List;
 import net.javacrumbs.shedlock.core.ClockProvider;
 import net.javacrumbs.shedlock.core.LockConfiguration;
 import org.junit.jupiter.api.Tag;
@@ -20,7 +19,7 @@ class SeveralHoldersWarningTest {
     void providerKeepsWorkingAndWarnsOnce() throws Exception {
         LockConfiguration task =
                 new LockConfiguration(ClockProvider.now(), "nightly", Duration.ofMinutes(1), Duration.ZERO);
-        try (Pods pods = new Pods(1, List.of());
+        try (Pods pods = new Pods(1);
                 ProviderLog log = new ProviderLog()) {
             pods.provider(0).lock(task).orElseThrow().unlock();
             assertThat(log.count(WARNING)).isZero();

@@ -33,13 +33,12 @@ final class Pods implements AutoCloseable {
     private int lastPodIndex;
 
     Pods() throws Exception {
-        this(2, List.of());
+        this(2);
     }
 
-    /** @param options of each sidecar's JVM */
-    Pods(int count, List<String> options) throws Exception {
+    Pods(int count) throws Exception {
         for (int pod = 0; pod < count; pod++) {
-            sidecars.add(sidecar("pod-" + pod, options));
+            sidecars.add(sidecar("pod-" + pod));
         }
         for (SidecarProcess sidecar : sidecars) {
             awaitNodes(sidecar);
@@ -61,7 +60,7 @@ final class Pods implements AutoCloseable {
         }
     }
 
-    private SidecarProcess sidecar(String pod, List<String> options) throws IOException {
+    private SidecarProcess sidecar(String pod) throws IOException {
         Path folder = configuration.resolve(pod);
         Path locks = Files.createDirectories(folder.resolve("locks"));
         for (var lock : Map.of("brief", BRIEF_MAX_HOLD.toSeconds() + "s", "limited", "18s")
@@ -94,7 +93,7 @@ final class Pods implements AutoCloseable {
                 cluster.set(),
                 cluster.set().nodes(),
                 Map.of("HOLDFAST_CONFIG", folder.toString()),
-                options);
+                List.of());
     }
 
     HoldfastLockProvider provider(int pod) {
