@@ -1755,7 +1755,7 @@ spec:
         params.metadata.name in object.spec.template.metadata.?annotations[?'holdfast.dev/locks'].orValue('')
           .split(',').map(lock, lock.trim())
     - name: gated
-      expression: variables.named && params.spec.?exposure.?readinessGate.orValue('Off') == 'Holder'
+      expression: variables.named && params.spec.?exposure.?readinessGate.orValue('Disabled') == 'Holder'
     - name: whenHeld
       expression: >-
         variables.named && object.spec.template.metadata.?annotations[?'holdfast.dev/start'].orValue('') == 'WhenHeld'
@@ -1851,7 +1851,7 @@ spec:
         params.metadata.name in object.spec.template.metadata.?annotations[?'holdfast.dev/locks'].orValue('')
           .split(',').map(lock, lock.trim())
     - name: gated
-      expression: variables.named && params.spec.?exposure.?readinessGate.orValue('Off') == 'Holder'
+      expression: variables.named && params.spec.?exposure.?readinessGate.orValue('Disabled') == 'Holder'
     - name: whenHeld
       expression: >-
         variables.named && object.spec.template.metadata.?annotations[?'holdfast.dev/start'].orValue('') == 'WhenHeld'

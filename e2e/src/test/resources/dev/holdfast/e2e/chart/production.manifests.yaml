@@ -2572,7 +2572,7 @@ spec:
         params.metadata.name in object.spec.template.metadata.?annotations[?'holdfast.dev/locks'].orValue('')
           .split(',').map(lock, lock.trim())
     - name: gated
-      expression: variables.named && params.spec.?exposure.?readinessGate.orValue('Off') == 'Holder'
+      expression: variables.named && params.spec.?exposure.?readinessGate.orValue('Disabled') == 'Holder'
     - name: whenHeld
       expression: >-
         variables.named && object.spec.template.metadata.?annotations[?'holdfast.dev/start'].orValue('') == 'WhenHeld'
@@ -2668,7 +2668,7 @@ spec:
         params.metadata.name in object.spec.template.metadata.?annotations[?'holdfast.dev/locks'].orValue('')
           .split(',').map(lock, lock.trim())
     - name: gated
-      expression: variables.named && params.spec.?exposure.?readinessGate.orValue('Off') == 'Holder'
+      expression: variables.named && params.spec.?exposure.?readinessGate.orValue('Disabled') == 'Holder'
     - name: whenHeld
       expression: >-
         variables.named && object.spec.template.metadata.?annotations[?'holdfast.dev/start'].orValue('') == 'WhenHeld'

@@ -35,7 +35,6 @@ public final class NodeResolver {
     private static final int MAX_REMEMBERED_FAILURES = 4096;
 
     private final Function<String, Optional<InetAddress>> knownAddressForHost;
-    private final boolean areAllNodesKubernetesServices;
     private final ClusterDomain domain;
     private final Dns dns;
     private final Duration dnsTimeout;
@@ -90,28 +89,12 @@ public final class NodeResolver {
     }
 
     NodeResolver(Function<String, Optional<InetAddress>> knownAddress, Dns dns, Duration timeout) {
-        this(knownAddress, false, ClusterDomain.ofThisPod(), dns, timeout);
-    }
-
-    /**
-     * Creates a resolver for Redis nodes that are all Services of this Kubernetes cluster. It appends the cluster's DNS
-     * domain to their names, so that they are looked up only in the cluster's DNS zone. In contrast, the public
-     * constructor treats a node as a Service only if it has a known address or a fallback host.
-     *
-     * @hidden
-     */
-    public static NodeResolver ofServices(Function<String, Optional<InetAddress>> knownAddress) {
-        return new NodeResolver(knownAddress, true, ClusterDomain.ofThisPod(), InetAddress::getAllByName, DNS_TIMEOUT);
+        this(knownAddress, ClusterDomain.ofThisPod(), dns, timeout);
     }
 
     NodeResolver(
-            Function<String, Optional<InetAddress>> knownAddress,
-            boolean areAllNodesKubernetesServices,
-            ClusterDomain domain,
-            Dns dns,
-            Duration timeout) {
+            Function<String, Optional<InetAddress>> knownAddress, ClusterDomain domain, Dns dns, Duration timeout) {
         this.knownAddressForHost = knownAddress;
-        this.areAllNodesKubernetesServices = areAllNodesKubernetesServices;
         this.domain = domain;
         this.dns = dns;
         this.dnsTimeout = timeout;
@@ -171,8 +154,7 @@ public final class NodeResolver {
         try {
             // Append the cluster's DNS domain only to the names of Kubernetes Services. The name of an external Redis
             // node is used as its user wrote it.
-            boolean isService = areAllNodesKubernetesServices
-                    || node.fallbackHost().isPresent()
+            boolean isService = node.fallbackHost().isPresent()
                     || knownAddressForHost.apply(node.host()).isPresent();
             response = queryDns(name, isService ? domain.qualify(name) : name);
             boolean isDenied = response != null

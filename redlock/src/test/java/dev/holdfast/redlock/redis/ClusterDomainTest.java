@@ -106,17 +106,18 @@ class ClusterDomainTest {
         public static void main(String[] responses) throws IOException {
             DatagramSocket dns = new DatagramSocket(53, InetAddress.ofLiteral("127.0.0.1"));
             Thread.ofPlatform().daemon().start(() -> serve(dns, responses[0], responses[1]));
-            var resolver = Boolean.parseBoolean(responses[2])
+            boolean isAddressKnown = Boolean.parseBoolean(responses[2]);
+            var node = new Endpoint(
+                    "redis.shop.svc", 6379, isAddressKnown ? Optional.empty() : Optional.of("redis-ip.shop.svc"));
+            var resolver = isAddressKnown
                     ? new NodeResolver(
                             _ -> Optional.of(InetAddress.ofLiteral("127.0.0.2")),
                             InetAddress::getAllByName,
                             Duration.ofMinutes(1))
-                    : NodeResolver.ofServices(_ -> Optional.empty());
+                    : new NodeResolver(_ -> Optional.empty());
             for (int i = 0; i < 2; i++) {
                 try {
-                    IO.println(resolver.resolve(new Endpoint("redis.shop.svc", 6379), "redis.shop.svc")
-                            .getFirst()
-                            .getHostAddress());
+                    IO.println(resolver.resolve(node, node.host()).getFirst().getHostAddress());
                 } catch (UnknownHostException e) {
                     IO.println(e.getClass().getSimpleName());
                 }

@@ -108,16 +108,17 @@ class NodeResolverTest {
     /** The cluster's zone has no address for a Pending pod. A relative name also goes to other zones, which may not respond. */
     @Test
     void serviceWithoutAKnownAddressIsLookedUpOnlyInTheZoneOfTheCluster() {
-        Endpoint node = new Endpoint("redis.shop.svc", 6379);
+        Endpoint external = new Endpoint("redis.shop.svc", 6379);
+        Endpoint service = external.withFallback(_ -> Optional.of("redis-ip.shop.svc"));
         ClusterDomain domain = new ClusterDomain(Optional.of("kube.test"));
         NodeResolver.Dns dns = name -> {
             throw new UnknownHostException(name + (name.endsWith(".kube.test.") ? NO_SUCH_NAME : NO_RESPONSE));
         };
-        NodeResolver ofServices = new NodeResolver(_ -> Optional.empty(), true, domain, dns, Duration.ofMinutes(1));
-        NodeResolver ofExternal = new NodeResolver(_ -> Optional.empty(), false, domain, dns, Duration.ofMinutes(1));
+        NodeResolver inCluster = new NodeResolver(_ -> Optional.empty(), domain, dns, Duration.ofMinutes(1));
 
-        assertThatThrownBy(() -> ofServices.resolve(node, node.host())).isExactlyInstanceOf(UnknownHostException.class);
-        assertThatThrownBy(() -> ofExternal.resolve(node, node.host())).isInstanceOf(NoResponseException.class);
+        assertThatThrownBy(() -> inCluster.resolve(service, service.host()))
+                .isExactlyInstanceOf(UnknownHostException.class);
+        assertThatThrownBy(() -> inCluster.resolve(external, external.host())).isInstanceOf(NoResponseException.class);
     }
 
     @Test
