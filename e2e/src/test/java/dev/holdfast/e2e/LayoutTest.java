@@ -21,9 +21,8 @@ class LayoutTest {
     private static final List<String> MODULES = find("(?<=<module>)(?!examples)[^<]+", Project.ROOT.resolve("pom.xml"))
             .toList();
 
-    /** Two released types have each of these names, or one is the older name of the other. */
-    private static final Set<String> RELEASED_TWICE =
-            Set.of("DurationText", "Leadership", "Lease", "LockFile", "PodContract", "Work");
+    /** Two public types of the libraries have each of these names. */
+    private static final Set<String> RELEASED_TWICE = Set.of("Leadership", "Lease", "Work");
 
     /** A nested type is read with its outer one, so two of those may share a name. */
     @Test
