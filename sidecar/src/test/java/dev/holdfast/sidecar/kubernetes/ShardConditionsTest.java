@@ -35,10 +35,10 @@ class ShardConditionsTest {
                 Shards eight = shards(cluster, "b", 8)) {
             ShownPod a = new ShownPod(four);
             ShownPod b = new ShownPod(eight);
-            a.shows("False NotHeld not-polling: its application does not ask for shards");
+            a.shows("False NotHeld format 8, not-polling: its application does not ask for shards");
 
             four.follow();
-            a.shows("True Held holds 4 of 4 shards of orders");
+            a.shows("True Held format 8, holds 4 of 4 shards of orders");
             ShardReport report = ShardReport.inAnnotation(a.annotations.getString(ANNOTATION))
                     .orElseThrow();
             assertThat(report.shards()).extracting(OwnedShard::shard).containsExactly(0, 1, 2, 3);
@@ -46,13 +46,13 @@ class ShardConditionsTest {
                     .isEqualTo(((Leadership.Leading) four.elections().getLast().leadership()).fencingToken());
 
             four.setHandOverTimeout(Optional.of(Duration.ofMinutes(5)));
-            a.shows("True Held with handOverTimeout, holds 4 of 4 shards of orders");
+            a.shows("True Held with handOverTimeout, format 8, holds 4 of 4 shards of orders");
 
             eight.follow();
-            b.shows("False NotHeld other-shard-count: pod a has 4 shards and this pod has 8");
+            b.shows("False NotHeld format 8, other-shard-count: pod a has 4 shards and this pod has 8");
 
             four.handOver(Optional.of(Duration.ofHours(1)));
-            a.shows("False NotHeld not-polling: its application does not ask for shards, or has resigned");
+            a.shows("False NotHeld format 8, not-polling: its application does not ask for shards, or has resigned");
             assertThat(a.annotations).isEqualTo(new JsonObject().putNull(ANNOTATION));
         }
     }
@@ -65,10 +65,10 @@ class ShardConditionsTest {
 
             shards.asked(false);
             shards.follow();
-            a.shows("False Campaigning takes part, and has none of 4 shards");
+            a.shows("False Campaigning format 8, takes part, and has none of 4 shards");
 
             cluster.server(0).kill();
-            a.shows("False NoQuorum no quorum: 0 of 1 Redis nodes vote, 1 needed");
+            a.shows("False NoQuorum format 8, no quorum: 0 of 1 Redis nodes vote, 1 needed");
         }
     }
 
