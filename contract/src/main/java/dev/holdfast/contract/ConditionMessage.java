@@ -66,7 +66,14 @@ public record ConditionMessage(int nextShards, Set<Flag> flags, String report) {
         /**
          * The sidecar has applied the lock's custom {@link LockFile#handOverTimeout}, instead of the default timeout.
          */
-        HAND_OVER_TIMEOUT("with handOverTimeout, ");
+        HAND_OVER_TIMEOUT("with handOverTimeout, "),
+        /**
+         * A hand-over has begun, and waits for a worker whose work is still stopping. The sidecar applies all limits of
+         * that wait, so a pause must not take the lease away.
+         */
+        AWAITING_WORK("handing over, "),
+        /** The wait of {@link #AWAITING_WORK} has lasted for a minute. */
+        OVERDUE("overdue, ");
 
         private final String text;
 
@@ -86,6 +93,7 @@ public record ConditionMessage(int nextShards, Set<Flag> flags, String report) {
                 case SUPERVISED, WITHOUT_WORKER, FAILING, NEVER_ASKED, ASKING, HAND_OVER_TIMEOUT ->
                     cause == Cause.CAMPAIGNING;
                 case SHORT_OF_CPU -> cause != Cause.STARTING && cause != Cause.STOPPING;
+                case AWAITING_WORK, OVERDUE -> false;
             };
         }
     }
@@ -105,8 +113,14 @@ public record ConditionMessage(int nextShards, Set<Flag> flags, String report) {
             return complete;
         }
         ConditionMessage message = new ConditionMessage(0, flags, hold.message(lock));
-        for (Flag droppable :
-                List.of(Flag.SHORT_OF_CPU, Flag.FAILING, Flag.ASKING, Flag.NEVER_ASKED, Flag.HAND_OVER_TIMEOUT)) {
+        for (Flag droppable : List.of(
+                Flag.SHORT_OF_CPU,
+                Flag.FAILING,
+                Flag.ASKING,
+                Flag.NEVER_ASKED,
+                Flag.HAND_OVER_TIMEOUT,
+                Flag.OVERDUE,
+                Flag.AWAITING_WORK)) {
             message = message.text().length() <= LONGEST ? message : message.retainFlags(flag -> flag != droppable);
         }
         return message;

@@ -178,6 +178,18 @@ class ConditionMessageTest {
     }
 
     @Test
+    void flagsOfAHandOverFitIntoTheLongestMessageOfAHolder() {
+        HoldReport hold = new HoldReport((1L << 52) - 1, 49);
+        Set<Flag> flags = Set.of(Flag.SUPERVISED, Flag.SHORT_OF_CPU, Flag.ASKING, Flag.AWAITING_WORK, Flag.OVERDUE);
+
+        String text = ConditionMessage.of("x".repeat(63), hold, flags).text();
+
+        assertThat(text).hasSizeLessThanOrEqualTo(ConditionMessage.LONGEST);
+        assertThat(ConditionMessage.parse(text).flags()).contains(Flag.AWAITING_WORK, Flag.OVERDUE);
+        assertThat(ConditionMessage.parse(text).hold()).contains(hold);
+    }
+
+    @Test
     void flagOfALaterVersionHidesNothing() {
         assertThat(ConditionMessage.parse("without a worker, with a new flag, holds orders with fencing token 7"))
                 .matches(message -> message.has(Flag.WITHOUT_WORKER))

@@ -221,30 +221,31 @@ public record DistributedLockSpec(
         Boolean keepIdleHolder,
 
         @JsonPropertyDescription(
-                "How long a hand-over waits for work that is still stopping, from 10s to 24h. The default"
-                        + " is 30s. Set it above the longest time that your work needs to stop. The wait ends sooner"
-                        + " if the pod's termination grace period ends, the lock is suspended, or appHealth fails."
-                        + " Only for mode Leader, and for applications with a client library.")
+                "Limits how long a hand-over or a pause waits for work that is still stopping, from 10s to 24h."
+                        + " The work then loses the lock, and its process exits. By default there is no limit, except"
+                        + " 30s for a pod that is unready or unreachable, and the pod's termination grace period under"
+                        + " holdfast-run. Only for mode Leader, and for applications with a client library or"
+                        + " holdfast-run.")
         @SchemaFrom(type = String.class)
         @DurationField
         @ValidationRule(
                 value = "duration(self) >= duration('10s') && duration(self) <= duration('24h')",
-                message = "handOverTimeout must be from 10s to 24h; leave it out for 30s")
+                message = "handOverTimeout must be from 10s to 24h; leave it out to wait for the work")
         @Nullable
         Duration handOverTimeout,
 
         // This is a separate field because it limits something else: one round of one shard, not the stopping of a
         // leader. Stored locks have it, and the chart recognizes a supported CRD by it.
         @JsonPropertyDescription(
-                "How long the hand-over of a shard waits for the shard's current round, which is one call"
-                        + " of your work function. From 10s to 24h. The default is 30s. Set it above your longest"
-                        + " round. The wait ends sooner if the pod's termination grace period ends, or the lock is"
-                        + " suspended. Only for mode Shards, and for applications with a client library.")
+                "Limits how long the hand-over of a shard, or a pause, waits for the shard's current round,"
+                        + " which is one call of your work function. From 10s to 24h. The round then loses the shard,"
+                        + " and its process exits. By default there is no limit. Only for mode Shards, and for"
+                        + " applications with a client library.")
         @SchemaFrom(type = String.class)
         @DurationField
         @ValidationRule(
                 value = "duration(self) >= duration('10s') && duration(self) <= duration('24h')",
-                message = "shardHandOverTimeout must be from 10s to 24h; leave it out for 30s")
+                message = "shardHandOverTimeout must be from 10s to 24h; leave it out to wait for the work")
         @Nullable
         Duration shardHandOverTimeout) {
 

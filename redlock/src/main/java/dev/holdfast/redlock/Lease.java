@@ -130,6 +130,17 @@ public final class Lease implements AutoCloseable {
     }
 
     /**
+     * Begins a hand-over like {@link #stopPromising}, and revokes the validity that was granted beyond this time from
+     * now. Call it only if whoever received that validity has certainly stopped.
+     *
+     * @hidden
+     */
+    public void revokeValidityAfter(Duration time) {
+        state.shortenGrantedValidity(time);
+        engine.run(renewer::onHandOverStarted);
+    }
+
+    /**
      * Extends the time for which the application may rely on the lock. Unlike {@link #promise}, it also works after
      * {@link #stopPromising} has begun a hand-over. It does nothing if the time granted so far has already run out.
      * Later calls of {@link #promise} return the extended time.

@@ -243,6 +243,15 @@ final class LeaseState {
         grantedValidity = grantedValidity.nonExtendable();
     }
 
+    /** Like {@link #stopExtendingValidity}, but also makes the granted validity end within this time. */
+    synchronized void shortenGrantedValidity(Duration atMost) {
+        Tick now = engine.now();
+        if (atMost.toNanos() < remainingGrantedValidityNanos(now)) {
+            grantedValidity = new GrantedValidity(now.plus(atMost.toNanos()), false);
+        }
+        stopExtendingValidity();
+    }
+
     /** Saves and then records a node's acknowledgement. See {@link Claim#recordAcknowledgement}. */
     synchronized boolean recordAcknowledgement(int node, Tick sent, Tick now, LeaseTiming requestTiming) {
         return claim.recordAcknowledgement(

@@ -24,6 +24,7 @@ import org.slf4j.LoggerFactory;
 /**
  * Computes this pod's priority for one Leader lock, following the table in {@code docs/leader.md}. It also hands the
  * lock over to a waiting pod if the application has never requested the lock, or if Kubernetes cannot reach this pod.
+ * And it tells the election when this pod is at fault, which limits how long a hand-over waits for its work.
  * Thread-safe, and never blocks.
  */
 final class Priority {
@@ -36,6 +37,9 @@ final class Priority {
      */
     private static final long CHECK_FOR_WAITING_POD_INTERVAL_NANOS =
             Duration.ofMillis(1500).toNanos();
+
+    /** A holder is at fault once it has been unready for this long. The operator's {@code UnreadyPolicy} agrees. */
+    private static final Duration UNREADY_GRACE_PERIOD = Duration.ofSeconds(15);
 
     private final Election election;
     private final Environment environment;
@@ -54,6 +58,7 @@ final class Priority {
     private boolean isCpuStarved;
     private boolean isUnreachableFromKubernetes;
     private boolean wasNeverReady;
+    private boolean isUnreadyForLong;
     private boolean isHandOverTimeoutConfigured;
     private boolean isCheckForWaitingPodPending;
     private volatile Set<Flag> podConditionFlags = Set.of();
@@ -100,6 +105,18 @@ final class Priority {
     synchronized void setHasBeenReady(boolean hasBeenReady) {
         wasNeverReady = !hasBeenReady;
         publishPriorityAndFlags();
+    }
+
+    /** Records for how long the pod's containers have been unready; zero if they are ready. */
+    synchronized void setUnreadyFor(Duration time) {
+        isUnreadyForLong = time.compareTo(UNREADY_GRACE_PERIOD) >= 0;
+        election.setAtFault(isAtFault());
+    }
+
+    /** Whether Kubernetes cannot reach this pod, or the pod is unready and the lock must go to a ready pod. */
+    private boolean isAtFault() {
+        return isUnreachableFromKubernetes
+                || (isUnreadyForLong && isIdlePriorityEndedBy(IdleUntil.Ready) && !election.isSupervised());
     }
 
     synchronized void onWorkerReport(WorkerReport report) {
@@ -207,13 +224,14 @@ final class Priority {
             case NEVER_ASKED -> canApplicationLowerPriority && workerReport.demand() == Demand.NONE;
             case ASKING -> isApplicationWaitingForLock() || workerReport.status() == Status.WORKER_AVAILABLE;
             case HAND_OVER_TIMEOUT -> isHandOverTimeoutConfigured;
-            case SUPERVISED, SHORT_OF_CPU -> false; // PodConditions adds these.
+            case SUPERVISED, SHORT_OF_CPU, AWAITING_WORK, OVERDUE -> false; // PodConditions adds these.
         };
     }
 
     private void publishPriorityAndFlags() {
         Standing best = isUnreachableFromKubernetes ? maxPriorityWhileUnreachable() : Standing.WORKS;
         election.stand(Collections.max(List.of(computePriority(), best)), isApplicationWaitingForLock());
+        election.setAtFault(isAtFault());
         Set<Flag> updated =
                 Stream.of(Flag.values()).filter(this::isPodConditionFlagSet).collect(Collectors.toUnmodifiableSet());
         if (!updated.equals(podConditionFlags)) {

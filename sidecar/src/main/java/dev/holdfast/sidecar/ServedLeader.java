@@ -1,12 +1,11 @@
 package dev.holdfast.sidecar;
 
 import dev.holdfast.contract.LockFile.AppHealth;
-import dev.holdfast.contract.PodContract;
 import dev.holdfast.contract.ResignRequest;
-import dev.holdfast.redlock.election.ActiveTerm;
 import dev.holdfast.redlock.election.Election;
 import dev.holdfast.redlock.election.Election.Condition;
 import dev.holdfast.sidecar.config.LockConfig;
+import dev.holdfast.sidecar.kubernetes.PodView;
 import dev.holdfast.sidecar.pod.StartPolicy;
 import java.util.List;
 import java.util.Map;
@@ -156,6 +155,12 @@ final class ServedLeader implements ServedLock {
         preferenceRank.setLabels(labels);
     }
 
+    /** Applies what this pod's state means for the length of a hand-over. Never blocks. */
+    void onPodUpdate(PodView view) {
+        election.setGracePeriod(view.gracePeriod());
+        priority.setUnreadyFor(view.unreadyFor());
+    }
+
     /**
      * This pod's priority for the lock. The returned object has its own monitor, so the event loop can use it without
      * blocking while this object is locked to reconfigure the health check.
@@ -172,14 +177,6 @@ final class ServedLeader implements ServedLock {
                 .addKeyValue("fencingToken", request.token())
                 .addKeyValue("successor", successor)
                 .log("hand-over requested");
-        if (request.successor().equals(PodContract.SUSPENDING_SUCCESSOR)) {
-            // This placeholder successor means that the lock is being paused, so the Redis nodes will soon refuse
-            // renewals. A worker normally gets extra time with the lock to finish during a hand-over. Disable that now,
-            // because the configuration that announces the pause may arrive long after this request.
-            election.term()
-                    .filter(term -> term.fencingToken() == request.token())
-                    .ifPresent(ActiveTerm::stopProlonging);
-        }
         election.handOver(request.token(), successor);
     }
 

@@ -43,7 +43,6 @@ record ServedShards(Shards shards, IntConsumer confirmResize) implements ServedL
             shards.change(updated.lock());
         }
         shards.setHandOverTimeout(updated.handOverTimeout());
-        shards.expectResize(updated.pendingShardCount() > 0);
         // Resize before unpausing the lock. Otherwise the pod would briefly compete for shards with the old shard
         // count.
         shards.resize(updated.shardCount());

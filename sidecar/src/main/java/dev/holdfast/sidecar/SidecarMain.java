@@ -145,6 +145,7 @@ public final class SidecarMain {
         pod.observe(view -> environment.after(0, () -> orphans.onContainerRestarts(view.containerRestarts())));
         metrics.registerOrphanedKeysGauge(
                 locks.ofType(ServedMutex.class).map(ServedMutex::name).toList(), orphans::countPossiblyOrphanedKeys);
+        locks.ofType(ServedLeader.class).forEach(lock -> pod.observe(lock::onPodUpdate));
         this.podTermination = new PodTerminationWatch(environment, pod, this::onApplicationKillDeadlineKnown);
         new ReadinessWatch(environment, pod, locks::setHasBeenReady, locks::hasAnyIdlePriorityBecausePodWasNeverReady)
                 .start();
@@ -284,7 +285,6 @@ public final class SidecarMain {
         metrics.add(shards);
         ShardEventLogger.attachTo(shards);
         shards.setHandOverTimeout(lock.handOverTimeout());
-        shards.expectResize(lock.pendingShardCount() > 0);
         shards.suspend(lock.suspend());
         IntConsumer confirm =
                 next -> podConditions.ifPresent(maintained -> maintained.confirmShardCountChange(shards.lock(), next));

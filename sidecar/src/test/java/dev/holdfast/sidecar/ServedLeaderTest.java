@@ -155,8 +155,24 @@ class ServedLeaderTest {
         assertThat(leader.priority().podConditionFlags()).contains(Flag.HAND_OVER_TIMEOUT);
 
         leader.applyConfigChange(longer, usual);
-        assertThat(election.handOverTimeout()).hasSeconds(30);
+        assertThat(election.handOverTimeout()).hasDays(3650);
         assertThat(leader.priority().podConditionFlags()).doesNotContain(Flag.HAND_OVER_TIMEOUT);
+    }
+
+    @ParameterizedTest
+    @CsvSource({"Ready, 15, false, true", "Ready, 14, false, false", "Asked, 600, false, false", "Asked, 0, true, true"})
+    void handOverHasALimitOnlyWhileThePodIsAtFault(
+            IdleUntil idleUntil, int unreadySeconds, boolean isUnreachable, boolean hasLimit) {
+        Priority priority = start(Start.Always).priority();
+        priority.setEventThatEndsIdlePriority(Optional.of(idleUntil));
+
+        priority.setUnreachableFromKubernetes(isUnreachable);
+        priority.setUnreadyFor(Duration.ofSeconds(unreadySeconds));
+        assertThat(election.handOverTimeout()).isEqualTo(hasLimit ? Duration.ofSeconds(30) : Duration.ofDays(3650));
+
+        priority.setUnreadyFor(Duration.ZERO);
+        priority.setUnreachableFromKubernetes(false);
+        assertThat(election.handOverTimeout()).hasDays(3650);
     }
 
     @Test
@@ -218,7 +234,7 @@ class ServedLeaderTest {
 
     @ParameterizedTest
     @ValueSource(booleans = {false, true})
-    void handOverWaitsForAWorkerUnlessItIsForAPause(boolean isPause) {
+    void handOverWaitsForAWorkerEvenIfItIsForAPause(boolean isPause) {
         ServedLeader leader = start(Start.Always);
         ActiveTerm term = election.term().orElseThrow();
         term.promise();
@@ -227,6 +243,6 @@ class ServedLeaderTest {
         nodes.advance(Duration.ofSeconds(4));
 
         Duration before = term.promisedFor();
-        assertThat(term.prolong().compareTo(before)).isEqualTo(isPause ? 0 : 1);
+        assertThat(term.prolong()).isGreaterThan(before);
     }
 }

@@ -12,6 +12,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -52,10 +53,13 @@ class ShardWorkSimulationTest {
     }
 
     @ParameterizedTest
-    @CsvSource({"30, 4", "120, 0"})
-    void shardsThatMoveToANewPodHaveTwoWorkersOnlyIfARoundOutlastsTheTimeout(int timeoutSeconds, int overlaps) {
+    @CsvSource({", 0", "PT30S, 4", "PT2M, 0"})
+    void shardsThatMoveToANewPodHaveTwoWorkersOnlyIfARoundOutlastsAnExplicitTimeout(
+            @Nullable Duration timeout, int overlaps) {
         inEachSchedule(2, run -> {
-            run.setHandOverTimeout(ofSeconds(timeoutSeconds));
+            if (timeout != null) {
+                run.setHandOverTimeout(timeout);
+            }
             beginRoundsOf(ofSeconds(50), run);
 
             run.start(2);
@@ -69,13 +73,23 @@ class ShardWorkSimulationTest {
     @ValueSource(ints = {4, 16})
     void anotherNumberOfShardsWaitsForRunningRounds(int shards) {
         inEachSchedule(2, run -> {
-            run.setHandOverTimeout(ofMinutes(2));
             beginRoundsOf(ofSeconds(90), run);
 
             run.resize(shards);
             run.timeUntil(() -> run.arrivals.size() >= shards);
 
             assertThat(run.overlaps).isEmpty();
+        });
+    }
+
+    @Test
+    void addedShardsGetTheHandOverTimeout() {
+        inEachSchedule(2, run -> {
+            run.setHandOverTimeout(ofMinutes(2));
+
+            run.resize(16);
+            run.timeUntil(() -> run.arrivals.size() >= 16);
+
             assertThat(run.clients).allMatch(client -> client.pod.shards.hasHandOverTimeout());
             assertThat(run.clients.getFirst().pod.shards.elections().getLast().handOverTimeout())
                     .hasMinutes(2);
@@ -110,8 +124,12 @@ class ShardWorkSimulationTest {
         });
     }
 
-    /** Lets all rounds of the first pod hang, and starts two more pods. Returns the shards that leave the first pod. */
+    /**
+     * Lets all rounds of the first pod hang, and starts two more pods. Returns the shards that leave the first pod at
+     * the lock's timeout. Its client does not exit, as with fenced work.
+     */
     private static List<Integer> escapeFromHungRounds(ShardWorkSimulation run) {
+        run.setHandOverTimeout(ofSeconds(30));
         Set<Integer> hung = new HashSet<>();
         run.roundHangs = (pod, shard) -> pod.equals(BROKEN) && hung.add(shard);
         run.nodes.advance(ofSeconds(2));

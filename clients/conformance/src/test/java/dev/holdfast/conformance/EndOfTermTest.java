@@ -115,7 +115,7 @@ class EndOfTermTest extends Scenarios {
             Thread.sleep(300); // A real replacement needs longer to start.
             List<Call> second = standbys(each, processes.get(1), KINDS.stream().limit(2));
             assertThat(second.getFirst().await("start", 1).getFirst().number())
-                    .isEqualTo(holders.getFirst().token());
+                    .isGreaterThan(holders.getFirst().token());
             second.getLast().await("start", 1);
             processes.get(1).halt("KILL");
             Thread.sleep(300);

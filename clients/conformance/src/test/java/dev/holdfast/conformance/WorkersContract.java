@@ -66,7 +66,7 @@ abstract class WorkersContract extends Scenarios {
     }
 
     @Test
-    void replacementOfACrashedProcessKeepsItsTokens() {
+    void replacementOfACrashedProcessGetsGreaterTokens() {
         bed.run(each -> {
             Driver crashing = each.startInA();
             Driver replacement = each.startInA();
@@ -79,11 +79,10 @@ abstract class WorkersContract extends Scenarios {
             crashing.halt("KILL");
             Thread.sleep(300); // A real replacement needs longer to start.
 
-            assertThat(awaitRunning(standbys(each, replacement), 1 + SHARDS))
-                    .extracting(Entry::number)
-                    .containsExactlyInAnyOrderElementsOf(
-                            before.stream().map(Entry::number).toList());
-            assertThat(Call.running(waiting)).isEmpty();
+            long greatest = before.stream().mapToLong(Entry::number).max().orElseThrow();
+            List<Call> calls = new ArrayList<>(waiting);
+            calls.addAll(standbys(each, replacement));
+            assertThat(awaitRunning(calls, 1 + SHARDS)).allMatch(start -> start.number() > greatest);
         });
     }
 

@@ -32,7 +32,7 @@ public interface ActiveTerm {
      */
     void assign(String worker);
 
-    /** Grants validity to the application and returns it, like {@link Election#promise()}. Zero if the term is over. */
+    /** Grants validity to the worker and returns it, like {@link Election#promise()}. Zero if the term is over. */
     Duration promise();
 
     /** The remaining validity that has been granted to the application so far. */
@@ -55,18 +55,14 @@ public interface ActiveTerm {
      *   <li>The granted validity has already expired.
      *   <li>The hand-over's {@link ElectionEvent.Reason} is none of {@code RESIGNED}, {@code HANDED_OVER} and
      *       {@code FEWER_HOLDERS}, or the application has been unhealthy during the hand-over.
-     *   <li>The election is suspended or stopping, or an {@link Election.Condition} is not met.
-     *   <li>The application runs under a supervisor ({@link Election#supervise}).
-     *   <li>{@link #stopProlonging} has been called.
+     *   <li>The election is stopping, or an {@link Election.Condition} is not met.
      *   <li>For a shard: the pod has not renewed its roster entry in Redis for a whole lease.
-     *   <li>For a shard: {@link Shards#resize} is in progress.
-     *   <li>For a shard: {@link Shards#suspend} is in effect without {@link Shards#expectResize}.
      * </ul>
      */
     Duration prolong();
 
-    /** Prevents {@link #prolong} from extending the validity during a hand-over, for the rest of this term. */
-    void stopProlonging();
+    /** How long the hand-over has lasted; zero if none has begun. */
+    Duration handOverDuration();
 
     /**
      * Keeps a hand-over from releasing the lock for one lease duration from now, so that the worker (the process that
@@ -98,4 +94,12 @@ public interface ActiveTerm {
      *     {@code lockDelay}
      */
     void handOver(boolean mayStillWork);
+
+    /**
+     * Ends the term because its worker has exited without resigning, so that its replacement gets a greater fencing
+     * token. The release does not wait for the worker's validity, but it does wait for any validity that {@link
+     * Election#promise} has granted. This process is the successor, unless a hand-over is already in progress. The next
+     * term begins after {@code lockDelay}.
+     */
+    void restartAfterCrash();
 }

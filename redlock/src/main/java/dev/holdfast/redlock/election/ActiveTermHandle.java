@@ -45,7 +45,7 @@ record ActiveTermHandle(ElectionState state, Term term) implements ActiveTerm {
     @Override
     public Duration prolong() {
         if (term.requestedEndReason().isPresent() && state.mayExtendValidityInHandOver(term)) {
-            Duration left = term.remainingHandOverTime(state.handOverTimeout, state.redlock.now());
+            Duration left = state.remainingHandOverTime(term);
             term.lease.prolong(
                     left.compareTo(Term.DEFAULT_MAX_GRANTED_VALIDITY) < 0 ? left : Term.DEFAULT_MAX_GRANTED_VALIDITY);
         }
@@ -53,8 +53,8 @@ record ActiveTermHandle(ElectionState state, Term term) implements ActiveTerm {
     }
 
     @Override
-    public void stopProlonging() {
-        term.stopExtendingValidityInHandOver();
+    public Duration handOverDuration() {
+        return term.handOverDuration(state.redlock.now());
     }
 
     @Override
@@ -84,6 +84,11 @@ record ActiveTermHandle(ElectionState state, Term term) implements ActiveTerm {
                 state.handOver(mayStillWork ? Reason.UNHEALTHY : Reason.RESIGNED, "", Duration.ZERO);
             }
         });
+    }
+
+    @Override
+    public void restartAfterCrash() {
+        state.driver.submit(() -> state.restartTerm(term));
     }
 
     private boolean isCurrentTerm() {

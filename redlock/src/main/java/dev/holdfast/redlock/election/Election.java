@@ -166,7 +166,7 @@ public final class Election implements AutoCloseable {
      * application, use {@link #promise}.
      */
     public Leadership leadership() {
-        return state.leadership(Lease::validFor);
+        return state.leadership(term -> term.lease.validFor());
     }
 
     /**
@@ -175,12 +175,12 @@ public final class Election implements AutoCloseable {
      * resigns} or this election is {@link #close closed}. The validity is at most ten seconds.
      */
     public Leadership promise() {
-        return state.leadership(lease -> lease.promise(Term.DEFAULT_MAX_GRANTED_VALIDITY));
+        return promise(Term.DEFAULT_MAX_GRANTED_VALIDITY);
     }
 
     /** Grants validity like {@link #promise()}, but up to {@code atMost}. A hand-over may then take that long. */
     public Leadership promise(Duration atMost) {
-        return state.leadership(lease -> lease.promise(atMost));
+        return state.leadership(term -> term.promiseToOtherCaller(atMost, redlock::now));
     }
 
     /**
@@ -286,20 +286,41 @@ public final class Election implements AutoCloseable {
      * Sets the hand-over timeout, which limits how long a hand-over waits for a worker. It also applies to a hand-over
      * that is in progress.
      *
-     * @param timeout empty for the default of 30 seconds
+     * @param timeout empty for the default, which {@link #handOverTimeout} describes
      * @hidden
      */
     public void setHandOverTimeout(Optional<Duration> timeout) {
-        state.handOverTimeout = timeout.orElse(Term.DEFAULT_HAND_OVER_TIMEOUT);
+        state.handOverTimeout.configure(timeout);
     }
 
     /**
-     * The maximum time for which a hand-over waits for a worker. See {@link #setHandOverTimeout}.
+     * Sets whether this pod is at fault, so that a hand-over must not wait for its worker without a limit.
+     *
+     * @hidden
+     */
+    public void setAtFault(boolean isAtFault) {
+        state.handOverTimeout.setAtFault(isAtFault);
+    }
+
+    /**
+     * Sets the pod's termination grace period, which a {@linkplain #supervise supervised} application also gets in a
+     * hand-over. The default is 30 seconds.
+     *
+     * @hidden
+     */
+    public void setGracePeriod(Duration gracePeriod) {
+        state.handOverTimeout.setGracePeriod(gracePeriod);
+    }
+
+    /**
+     * The maximum time for which a hand-over now waits for a worker. Without {@link #setHandOverTimeout}, that is ten
+     * years, unless the pod is {@linkplain #setAtFault at fault} or the application is {@linkplain #setGracePeriod
+     * supervised}.
      *
      * @hidden
      */
     public Duration handOverTimeout() {
-        return state.handOverTimeout;
+        return state.handOverTimeout.get(isSupervised());
     }
 
     /**

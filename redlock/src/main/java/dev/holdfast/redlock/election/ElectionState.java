@@ -11,7 +11,6 @@ import dev.holdfast.redlock.NodeStatus;
 import dev.holdfast.redlock.Redlock;
 import dev.holdfast.redlock.SavedLeases;
 import dev.holdfast.redlock.Standing;
-import dev.holdfast.redlock.Tick;
 import dev.holdfast.redlock.election.Election.Condition;
 import dev.holdfast.redlock.election.ElectionEvent.Reason;
 import dev.holdfast.redlock.election.ElectionPhase.Campaigning;
@@ -49,8 +48,8 @@ import org.jspecify.annotations.Nullable;
  *       {@link Condition} is not met, the phase is {@link Watching} instead, and the contender only tracks the holder.
  *   <li>{@link Leading}: the acquired lease becomes a {@link Term}, and callers may grant validity from it.
  *   <li>{@link HandingOver}: the lease is still renewed, but the validity is extended only for a worker that is
- *       stopping. The election waits for the granted validity to expire, and then for the worker, up to the hand-over
- *       timeout. This step is skipped if the lease is lost, and after a resignation or a close, which mean that the
+ *       stopping. The election waits for the granted validity to expire, and then for the worker, up to the
+ *       {@link HandOverTimeout}. This step is skipped if the lease is lost, and after a resignation or a close, which mean that the
  *       application has stopped.
  *   <li>{@link Releasing}: the listeners receive {@link ElectionEvent.Lost}, and then the lease is released. Each of
  *       the two waits is limited by {@link #RELEASE_TIMEOUT}. After a backoff, the next campaign begins.
@@ -60,7 +59,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <ul>
  *   <li>The election releases no lease before its granted validity has expired, unless the application has stopped.
- *       Only {@link #releaseNow} bypasses that wait, and even {@link #cleanUpOnEventLoopExit} honors it.
+ *       Only {@link #releaseNow} bypasses that wait, and {@link #restartTerm} for the crashed worker's own validity.
+ *       Even {@link #cleanUpOnEventLoopExit} honors it.
  *   <li>Listeners are notified before the release, because their completion or timeout is the input that sends it.
  *   <li>A term that has ended is never resumed after a restart, because its lease stops being saved before the
  *       listeners are notified.
@@ -102,12 +102,16 @@ class ElectionState {
      */
     private static final Duration SHARD_SUCCESSOR_RESERVATION_DURATION = Duration.ofMillis(800);
 
+    /** With any backoff, a contender's first request joins the lock's queue instead of trying to acquire the lock. */
+    private static final Duration BACKOFF_THAT_JOINS_QUEUE_AT_ONCE = Duration.ofNanos(1);
+
     /** How often a hand-over that is waiting for a worker to stop checks whether it must keep waiting. */
     private static final Duration WORKER_CHECK_INTERVAL = Duration.ofMillis(250);
 
     final Redlock redlock;
     final ElectionDriver driver;
     final ElectionCandidacy candidacy;
+    final HandOverTimeout handOverTimeout = new HandOverTimeout();
     private final QuorumState quorumTracker;
 
     // Any thread may write these fields.
@@ -122,7 +126,6 @@ class ElectionState {
 
     private volatile Predicate<Lease> termStartGuard = _ -> true;
     private volatile Predicate<Lease> validityExtensionGuard = _ -> true;
-    volatile Duration handOverTimeout = Term.DEFAULT_HAND_OVER_TIMEOUT;
 
     /** The pod that gets this shard if the application resigns it; empty for any. See {@link Election#setStandbyPodForShard}. */
     volatile String standbyPodForShard = "";
@@ -196,13 +199,13 @@ class ElectionState {
      * Computes the leadership state from the live lease, so that the result is correct even if the event loop is
      * behind.
      *
-     * @param validity returns the validity to report for the lease, and may grant it
+     * @param validity returns the validity to report for the term, and may grant it
      */
-    Leadership leadership(Function<Lease, Duration> validity) {
+    Leadership leadership(Function<Term, Duration> validity) {
         ElectionPhase currentPhase = phase;
         Term term = currentPhase.term();
         if (term != null) {
-            Duration validFor = validity.apply(term.lease);
+            Duration validFor = validity.apply(term);
             if (validFor.isPositive()) {
                 return new Leadership.Leading(
                         term.lease.fencingToken(),
@@ -237,9 +240,13 @@ class ElectionState {
     boolean mayExtendValidityInHandOver(Term term) {
         return term.mayExtendValidityInHandOver()
                 && !isStopping
-                && !isApplicationSupervised
-                && mayCampaign()
+                && unmetConditions.isEmpty()
                 && validityExtensionGuard.test(term.lease);
+    }
+
+    /** The time left until the hand-over of this term times out; negative if it has. */
+    Duration remainingHandOverTime(Term term) {
+        return handOverTimeout.get(isApplicationSupervised).minus(term.handOverDuration(redlock.now()));
     }
 
     void setShardCount(int count) {
@@ -404,6 +411,14 @@ class ElectionState {
         return term != null;
     }
 
+    /** See {@link ActiveTerm#restartAfterCrash}. */
+    void restartTerm(Term term) {
+        if (phase.term() == term) {
+            term.revokeWorkerValidity(redlock.now());
+            handOver(Reason.UNHEALTHY, phase instanceof Leading ? redlock.holder() : "", Duration.ZERO);
+        }
+    }
+
     CompletableFuture<Boolean> resign(long token, Duration backoff) {
         boolean leads = isLeadingWithToken(token);
         if (leads) {
@@ -532,10 +547,9 @@ class ElectionState {
             return; // The term was lost or released in the meantime.
         }
         if (!term.workerId().isEmpty() && mayExtendValidityInHandOver(term)) {
-            Tick now = redlock.now();
             Duration wait = Collections.min(List.of(
-                    term.remainingWorkerReservation(now),
-                    term.remainingHandOverTime(handOverTimeout, now),
+                    term.remainingWorkerReservation(redlock.now()),
+                    remainingHandOverTime(term),
                     WORKER_CHECK_INTERVAL));
             if (wait.isPositive() && !hasReachedMaxHold(term)) {
                 submitAfterDelay(wait, () -> delayHandOverWhileWorkerMayRun(term));
@@ -585,9 +599,14 @@ class ElectionState {
     void onListenersFinished(Term term) {
         boolean mayStillWork = (isApplicationSupervised || wasSupervisedAtTermEnd)
                 && gracefullyStoppedTermToken != term.lease.fencingToken();
-        submitWhenDoneOrTimedOut(
-                term.lease.release(term.successor(), mayStillWork ? Departure.VANISHED : term.releaseKind()),
-                () -> onReleaseFinished(term));
+        Departure departure = mayStillWork ? Departure.VANISHED : term.releaseKind();
+        if (term.successor().equals(redlock.holder()) && term.campaignBackoff().isZero()) {
+            // The Redis nodes reserve a released lock only for a successor that is in their queue. So join it first.
+            campaignAfterBackoff(BACKOFF_THAT_JOINS_QUEUE_AT_ONCE);
+            term.lease.release(term.successor(), departure);
+        } else {
+            submitWhenDoneOrTimedOut(term.lease.release(term.successor(), departure), () -> onReleaseFinished(term));
+        }
     }
 
     void onReleaseFinished(Term term) {
@@ -700,7 +719,7 @@ class ElectionState {
         public void onResult(Acquisition acquisition) {
             if (acquisition instanceof Acquisition.Acquired(var lease)) {
                 acquiredLease = lease;
-                Term term = Term.resume(lease, savedTerm);
+                Term term = Term.resume(lease, savedTerm, redlock::now);
                 if (savedTerm.requestedEndReason().isPresent()) {
                     lease.stopPromising(); // The earlier process may have died before it made this call.
                 }

@@ -65,7 +65,6 @@ final class ShardMembership {
     private @Nullable List<Election> pendingResizeElections;
 
     private volatile boolean isSuspended;
-    private boolean isSuspensionForResize;
     private boolean isWorkFailing;
     private int roundRobinOffset = RosterEntry.NO_ROUND_ROBIN_OFFSET;
     private Tick startedAt;
@@ -219,10 +218,6 @@ final class ShardMembership {
         isWorkFailing = failing;
     }
 
-    synchronized void setSuspensionForResize(boolean isForResize) {
-        isSuspensionForResize = isForResize;
-    }
-
     boolean isSuspended() {
         return isSuspended;
     }
@@ -334,9 +329,7 @@ final class ShardMembership {
      * the extended validity.
      */
     synchronized boolean mayExtendValidityInHandOver(Lease shardLease) {
-        return (!isSuspended || isSuspensionForResize)
-                && pendingResizeElections == null
-                && entryWrittenAt != null
+        return entryWrittenAt != null
                 && environment.now().mostSince(entryWrittenAt)
                         < shardLease.leaseDuration().toNanos();
     }

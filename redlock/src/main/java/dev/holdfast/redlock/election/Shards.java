@@ -211,15 +211,6 @@ public final class Shards implements AutoCloseable {
         notifyObservers();
     }
 
-    /**
-     * Sets whether a {@linkplain #suspend suspension} only prepares a change of the shard count ({@link #resize}). A
-     * normal suspension releases each shard without waiting for its worker to stop. A suspension for a resize does
-     * wait, because work under the new count starts as soon as all shards are released.
-     */
-    public void expectResize(boolean isExpected) {
-        membership.setSuspensionForResize(isExpected);
-    }
-
     /** Whether the last call of {@link #suspend} has suspended this process. */
     public boolean isSuspended() {
         return membership.isSuspended();

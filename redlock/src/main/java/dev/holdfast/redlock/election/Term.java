@@ -8,6 +8,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.time.format.DateTimeParseException;
 import java.util.Optional;
+import java.util.function.Supplier;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
@@ -23,12 +24,6 @@ final class Term {
      * validity to expire, so this limit keeps hand-overs short even with long leases.
      */
     static final Duration DEFAULT_MAX_GRANTED_VALIDITY = Duration.ofSeconds(10);
-
-    /**
-     * The default time for which a hand-over waits for a worker. It equals Kubernetes' default termination grace
-     * period.
-     */
-    static final Duration DEFAULT_HAND_OVER_TIMEOUT = Duration.ofSeconds(30);
 
     /** The first field of a serialized {@link SavedTerm}. An incompatible format needs a different value. */
     private static final String FORMAT_VERSION = "term1";
@@ -58,7 +53,11 @@ final class Term {
     private String workerId = "";
     private @Nullable Tick handOverStartedAt;
     private Optional<Tick> workerReservedAt = Optional.empty();
-    private boolean mayExtendValidityInHandOver = true;
+
+    /** The longest-lasting validity that a caller other than the worker may rely on; null if there is none. */
+    private @Nullable Grant grantToOtherCallers;
+
+    private record Grant(Tick at, Duration validFor) {}
 
     private Term(Lease lease, Instant since, int shardCount) {
         this.shardCount = shardCount;
@@ -73,8 +72,10 @@ final class Term {
     }
 
     /** Restores a term from the state that an earlier process saved with the lease. */
-    static Term resume(Lease lease, SavedTerm savedTerm) {
+    static Term resume(Lease lease, SavedTerm savedTerm, Supplier<Tick> clock) {
         Term term = new Term(lease, savedTerm.startedAt, savedTerm.shardCount);
+        // The saved state does not say who has received the validity.
+        term.recordGrantToOtherCallers(lease.promisedFor(), clock.get());
         term.requestedEndReason = savedTerm.requestedEndReason.orElse(null);
         term.releaseKind = savedTerm.releaseKind;
         term.successor = savedTerm.successor;
@@ -125,6 +126,31 @@ final class Term {
         return workerId;
     }
 
+    /** Grants validity to a caller that is not the term's worker, so that {@link #revokeWorkerValidity} spares it. */
+    synchronized Duration promiseToOtherCaller(Duration atMost, Supplier<Tick> clock) {
+        Duration validFor = lease.promise(atMost);
+        recordGrantToOtherCallers(validFor, clock.get());
+        return validFor;
+    }
+
+    private void recordGrantToOtherCallers(Duration validFor, Tick now) {
+        if (validFor.compareTo(remainingValidityOfOtherCallers(now)) > 0) {
+            grantToOtherCallers = new Grant(now, validFor);
+        }
+    }
+
+    private Duration remainingValidityOfOtherCallers(Tick now) {
+        Duration left = grantToOtherCallers == null
+                ? Duration.ZERO
+                : grantToOtherCallers.validFor.minusNanos(now.leastSince(grantToOtherCallers.at));
+        return left.isNegative() ? Duration.ZERO : left;
+    }
+
+    /** Revokes the validity on which only the worker has relied. Call it only if the worker has exited. */
+    synchronized void revokeWorkerValidity(Tick now) {
+        lease.revokeValidityAfter(remainingValidityOfOtherCallers(now));
+    }
+
     /**
      * Makes a hand-over wait for the worker until one lease duration after {@code since}, or cancels that reservation.
      *
@@ -143,25 +169,19 @@ final class Term {
     }
 
     /**
-     * The time left until the hand-over times out; negative if it has. A resumed term lacks the hand-over's
-     * start time if its note has none, as in formats up to 3. In that case, the first call records {@code now} as the
-     * start.
+     * How long the hand-over has lasted; zero if none has begun. A resumed term lacks the hand-over's start time if its
+     * note has none, as in formats up to 3. In that case, the first call records {@code now} as the start.
      */
-    synchronized Duration remainingHandOverTime(Duration timeout, Tick now) {
-        if (handOverStartedAt == null) {
+    synchronized Duration handOverDuration(Tick now) {
+        if (handOverStartedAt == null && requestedEndReason != null) {
             handOverStartedAt = now;
             save();
         }
-        return timeout.minusNanos(now.mostSince(handOverStartedAt));
-    }
-
-    synchronized void stopExtendingValidityInHandOver() {
-        mayExtendValidityInHandOver = false;
+        return handOverStartedAt == null ? Duration.ZERO : Duration.ofNanos(now.mostSince(handOverStartedAt));
     }
 
     synchronized boolean mayExtendValidityInHandOver() {
-        return mayExtendValidityInHandOver
-                && releaseKind == Departure.IN_ORDER
+        return releaseKind == Departure.IN_ORDER
                 && (requestedEndReason == Reason.RESIGNED
                         || requestedEndReason == Reason.HANDED_OVER
                         || requestedEndReason == Reason.FEWER_HOLDERS);

@@ -18,11 +18,14 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Named;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.MethodSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** How long a hand-over waits for a worker, and what follows it. Uses the real engine in virtual time. */
 class ActiveTermTest {
@@ -92,11 +95,103 @@ class ActiveTermTest {
         assertAbout(keepStopping(term), ofSeconds(seconds));
     }
 
+    /** Polls for ten minutes as a worker that is still stopping. It must keep its validity, and the lock. */
+    private void assertIsWaitedFor(ActiveTerm of) {
+        for (int second = 0; second < 600; second++) {
+            nodes.advance(ofSeconds(1));
+            assertThat(of.prolong()).isGreaterThan(ofSeconds(5));
+            assertThat(standby.term()).isEmpty();
+        }
+        assertThat(of.handOverDuration()).isBetween(ofSeconds(599), ofSeconds(601));
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void handOverWaitsWhileTheWorkerPolls(boolean isPaused) {
+        assertThat(term.handOverDuration()).isZero();
+        leader.suspend(isPaused);
+        beginHandOver();
+
+        assertIsWaitedFor(term);
+    }
+
     @Test
-    void handOverWaitsThirtySecondsAtMostAndThenLockDelayFollows() {
+    void podAtFaultGetsThirtySecondsAndThenLockDelayFollows() {
+        leader.setAtFault(true);
         beginHandOver();
 
         assertAbout(keepStopping(term), ofSeconds(30));
+        assertAbout(untilStandbyLeads(), LOCK_DELAY);
+    }
+
+    @Test
+    void faultThatEndsBeforeTheValidityDoesNotEndAHandOver() {
+        beginHandOver();
+        assertIsWaitedFor(term);
+
+        leader.setAtFault(true);
+        nodes.advance(ofSeconds(3));
+        Duration atFault = term.prolong();
+        leader.setAtFault(false);
+
+        assertThat(term.prolong()).isGreaterThan(atFault);
+    }
+
+    /** The supervisor kills its program a second before the validity ends. */
+    @ParameterizedTest
+    @CsvSource({", false, 31", "PT45S, false, 46", "PT45S, true, 10"})
+    void supervisedWorkGetsTheGracePeriod(@Nullable Duration gracePeriod, boolean isAtFault, int seconds) {
+        leader.supervise();
+        Optional.ofNullable(gracePeriod).ifPresent(leader::setGracePeriod);
+        leader.setAtFault(isAtFault);
+        beginHandOver();
+
+        assertAbout(keepStopping(term), ofSeconds(seconds));
+    }
+
+    private Duration untilNextTermOfLeader() {
+        long began = nodes.now();
+        while (leader.term().filter(next -> !next.equals(term)).isEmpty()) {
+            assertThat(standby.term()).isEmpty();
+            assertThat(Duration.ofNanos(nodes.now() - began)).isLessThan(ofSeconds(60));
+            nodes.advance(STEP);
+        }
+        assertThat(leader.term().orElseThrow().fencingToken()).isGreaterThan(term.fencingToken());
+        return Duration.ofNanos(nodes.now() - began);
+    }
+
+    @ParameterizedTest
+    @EnumSource(names = {"WORKS", "STARTING"})
+    void podOfACrashedWorkerGetsAGreaterTokenAfterLockDelay(Standing priority) {
+        leader.stand(priority);
+        term.assign("w1");
+        term.promise();
+
+        term.restartAfterCrash();
+
+        assertAbout(untilNextTermOfLeader(), LOCK_DELAY);
+    }
+
+    @Test
+    void crashOfTheWorkerDoesNotShortenTheValidityOfOtherCallers() {
+        term.assign("w1");
+        leader.promise(ofSeconds(4));
+        leader.promise(ofSeconds(1));
+        term.promise();
+
+        term.restartAfterCrash();
+        nodes.advance(ofSeconds(1));
+
+        assertAbout(((Leadership.Leading) leader.promise()).validFor(), ofSeconds(3));
+        assertAbout(untilNextTermOfLeader(), ofSeconds(3).plus(LOCK_DELAY));
+    }
+
+    @Test
+    void crashDuringAHandOverKeepsItsSuccessor() {
+        beginHandOver();
+
+        term.restartAfterCrash();
+
         assertAbout(untilStandbyLeads(), LOCK_DELAY);
     }
 
@@ -138,8 +233,9 @@ class ActiveTermTest {
     }
 
     @ParameterizedTest
-    @CsvSource({"20, 20", "60, 30"})
-    void handOverWaitsForTheLeaseOfASilentWorkerWithinItsLimit(int lease, int waits) {
+    @CsvSource({"20, true, 20", "60, true, 30", "40, false, 40"})
+    void handOverWaitsForTheLeaseOfASilentWorkerWithinItsLimit(int lease, boolean isAtFault, int waits) {
+        leader.setAtFault(isAtFault);
         keptTerm(ofSeconds(lease), Optional.empty());
 
         assertAbout(untilStandbyLeads(), ofSeconds(waits).plus(LOCK_DELAY));
@@ -195,13 +291,8 @@ class ActiveTermTest {
 
     static List<Named<Consumer<Election>>> limits() {
         return List.of(
-                named("pause", election -> election.suspend(true)),
-                named(
-                        "request for a pause",
-                        election -> election.term().orElseThrow().stopProlonging()),
                 named("appHealth", election -> election.allow(Condition.HEALTHY, false)),
-                named("end of the pod", Election::stop),
-                named("supervisor", Election::supervise));
+                named("end of the pod", Election::stop));
     }
 
     @ParameterizedTest
@@ -225,14 +316,6 @@ class ActiveTermTest {
         Duration validFor = beginHandOver();
 
         assertAbout(untilStandbyLeads(), validFor.plus(LOCK_DELAY));
-    }
-
-    @Test
-    void pauseIsFollowedByNoLockDelay() {
-        Duration validFor = beginHandOver();
-        leader.suspend(true);
-
-        assertAbout(untilStandbyLeads(), validFor);
     }
 
     @Test
@@ -307,7 +390,7 @@ class ActiveTermTest {
         Shards shards = shards(process);
         ActiveTerm shard = leavingShard(shards);
 
-        assertAbout(keepStopping(shard), ofSeconds(30));
+        assertIsWaitedFor(shard);
     }
 
     /** A pod with another number of shards could begin as soon as the entry has expired. */
@@ -320,19 +403,18 @@ class ActiveTermTest {
         assertThat(keepStopping(shard)).isBetween(LEASE, LEASE.multipliedBy(2));
     }
 
-    static List<Named<Consumer<Shards>>> limitsOfShards() {
+    static List<Named<Consumer<Shards>>> changesOfShards() {
         return List.of(named("pause", it -> it.suspend(true)), named("another number", it -> it.resize(3)));
     }
 
     @ParameterizedTest
-    @MethodSource("limitsOfShards")
-    void leavingShardKeepsItsLimit(Consumer<Shards> limit) {
+    @MethodSource("changesOfShards")
+    void changeOfTheLockWaitsForALeavingShard(Consumer<Shards> change) {
         Shards shards = shards(new VirtualProcess(nodes));
         ActiveTerm shard = leavingShard(shards);
-        Duration validFor = shard.promisedFor();
-        limit.accept(shards);
+        change.accept(shards);
 
-        assertAbout(keepStopping(shard), validFor);
+        assertIsWaitedFor(shard);
     }
 
     private Shards shards(VirtualProcess process) {

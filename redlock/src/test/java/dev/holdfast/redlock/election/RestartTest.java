@@ -280,8 +280,7 @@ class RestartTest {
         Duration promised = view.promisedFor();
         assertThat(view.worker()).isEqualTo("w1");
         assertThat(view.term().successor()).isEqualTo("pod-b");
-        assertThat(view.term().remainingHandOverTime(Term.DEFAULT_HAND_OVER_TIMEOUT, afterBeginning))
-                .isLessThan(Duration.ofSeconds(30));
+        assertThat(view.term().handOverDuration(afterBeginning)).isPositive();
         assertThat(view.term().remainingWorkerReservation(afterBeginning))
                 .isPositive()
                 .isLessThan(LOCK.leaseDuration());

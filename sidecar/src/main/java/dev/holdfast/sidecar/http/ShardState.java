@@ -119,10 +119,14 @@ final class ShardState {
         boolean waitsToRejoin = wantsMore
                 && workers.hasPodResignedFromShardsLock()
                 && POLL_INTERVAL_AFTER_RESIGNING.compareTo(polled.pollAfter()) < 0;
-        return LockState.addTimingFields(
+        JsonObject json = LockState.addTimingFields(
                 render(election -> LockWorkers.leadershipForWorker(election, polled.validityByTerm()), true, tryFinish),
                 shards.elections().getFirst(),
                 waitsToRejoin ? POLL_INTERVAL_AFTER_RESIGNING : polled.pollAfter());
+        if (!shards.hasHandOverTimeout()) {
+            json.remove("handOverTimeoutMs"); // Clients warn of rounds that outlast it, or 30 s if it is absent.
+        }
+        return json;
     }
 
     JsonObject renderAfterResignation(Call call) {

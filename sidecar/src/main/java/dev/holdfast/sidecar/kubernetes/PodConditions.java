@@ -171,6 +171,7 @@ public final class PodConditions implements OwnPod {
     public void maintainCondition(Election election, Supplier<Set<Flag>> priorityFlags) {
         maintainCondition(election.lock(), () -> PodCondition.of(election, flagsOf(election, priorityFlags.get())));
         election.observe(_ -> onLockChanged(election.lock()));
+        HandOverFlags.observe(election, environment, () -> onLockChanged(election.lock()));
     }
 
     /** Maintains one condition for all shards of a lock. Call it before {@link #start}, and before the shards start. */
@@ -185,10 +186,12 @@ public final class PodConditions implements OwnPod {
                 onLockChanged(shards.lock());
             }
         }));
+        shards.forEachElection(
+                (election, _) -> HandOverFlags.observe(election, environment, () -> onLockChanged(shards.lock())));
     }
 
     private Set<Flag> flagsOf(Election election, Set<Flag> priorityFlags) {
-        Set<Flag> flags = conditionFlagsCommonToAllLocks();
+        Set<Flag> flags = conditionFlagsCommonToAllLocks(List.of(election));
         if (election.isSupervised()) {
             flags.add(Flag.SUPERVISED);
         }
@@ -203,15 +206,17 @@ public final class PodConditions implements OwnPod {
     }
 
     private Set<Flag> flagsOf(Shards shards) {
-        Set<Flag> flags = conditionFlagsCommonToAllLocks();
+        Set<Flag> flags = conditionFlagsCommonToAllLocks(shards.elections());
         if (shards.hasHandOverTimeout()) {
             flags.add(Flag.HAND_OVER_TIMEOUT);
         }
         return flags;
     }
 
-    private Set<Flag> conditionFlagsCommonToAllLocks() {
-        return isCpuStarved ? EnumSet.of(Flag.SHORT_OF_CPU) : EnumSet.noneOf(Flag.class);
+    private Set<Flag> conditionFlagsCommonToAllLocks(List<Election> elections) {
+        Set<Flag> flags = isCpuStarved ? EnumSet.of(Flag.SHORT_OF_CPU) : EnumSet.noneOf(Flag.class);
+        flags.addAll(HandOverFlags.of(elections));
+        return flags;
     }
 
     /**

@@ -3,6 +3,7 @@ package dev.holdfast.sidecar.kubernetes;
 import dev.holdfast.contract.PodContract;
 import io.vertx.core.json.JsonObject;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
 
@@ -10,6 +11,8 @@ import java.util.Optional;
  * A snapshot of this pod, taken from one response of the API server.
  *
  * @param isReady whether all containers are ready, regardless of readiness gates
+ * @param unreadyFor how long the containers have been unready; zero if they are ready, or if the time is unknown
+ * @param gracePeriod the {@code terminationGracePeriodSeconds} of the pod spec
  * @param hasCreatedContainer whether the kubelet has ever created one of the application's containers
  * @param sidecarImage the sidecar's image in the pod spec; empty if there is none
  * @param sidecarRestartCount how often the kubelet has restarted the sidecar
@@ -17,6 +20,8 @@ import java.util.Optional;
 public record PodView(
         ContainersPhase containersPhase,
         boolean isReady,
+        Duration unreadyFor,
+        Duration gracePeriod,
         boolean hasCreatedContainer,
         TerminationState terminationState,
         String sidecarImage,
@@ -28,6 +33,8 @@ public record PodView(
     public static final PodView GONE = new PodView(
             ContainersPhase.WAITING,
             false,
+            Duration.ZERO,
+            Duration.ZERO,
             true,
             new TerminationState.ForceDeleted(),
             "",
@@ -36,6 +43,7 @@ public record PodView(
             ContainerCreationGate.UNSTOPPABLE);
 
     private static final String SIDECAR_CONTAINER_NAME = "holdfast";
+    private static final long DEFAULT_GRACE_PERIOD_SECONDS = 30;
 
     /**
      * The minimum time that the kubelet leaves between SIGTERM and SIGKILL, even if a {@code preStop} hook has used up
@@ -94,9 +102,14 @@ public record PodView(
         List<JsonObject> statuses = JsonFields.objectList(pod, "status", "containerStatuses");
         String image = findSidecar(JsonFields.objectList(pod, "spec", "initContainers"))
                 .getString("image", "");
+        Optional<Instant> now = JsonFields.parseDateHeader(date);
         return new PodView(
-                ContainersPhase.of(pod, JsonFields.parseDateHeader(date)),
+                ContainersPhase.of(pod, now),
                 hasCondition(pod, "ContainersReady"),
+                now.flatMap(it -> unreadySince(pod).map(since -> Duration.between(since, it)))
+                        .orElse(Duration.ZERO),
+                Duration.ofSeconds(JsonFields.objectAt(pod, "spec")
+                        .getLong("terminationGracePeriodSeconds", DEFAULT_GRACE_PERIOD_SECONDS)),
                 statuses.stream().anyMatch(PodView::wasCreated),
                 terminationState(pod),
                 image,
@@ -104,6 +117,14 @@ public record PodView(
                         .getInteger("restartCount", 0),
                 ContainerRestarts.of(pod),
                 creationGate(pod));
+    }
+
+    private static Optional<Instant> unreadySince(JsonObject pod) {
+        return JsonFields.objectList(pod, "status", "conditions").stream()
+                .filter(condition -> "ContainersReady".equals(condition.getString("type"))
+                        && "False".equals(condition.getString("status")))
+                .findFirst()
+                .flatMap(condition -> JsonFields.timestamp(condition, "lastTransitionTime"));
     }
 
     private static ContainerCreationGate creationGate(JsonObject pod) {

@@ -20,6 +20,7 @@ final class ElectionMetrics {
             "acquired", "at-risk", "recovered", "handing-over", "holder-changed", "no-quorum", "quorum-regained");
 
     private final List<Election> elections = new CopyOnWriteArrayList<>();
+    private final List<Shards> shardsLocks = new CopyOnWriteArrayList<>();
     private final Counter transitions;
 
     ElectionMetrics(MetricRegistry registry) {
@@ -64,6 +65,14 @@ final class ElectionMetrics {
                 }),
                 "lock",
                 "state");
+        registry.gauge(
+                "holdfast_lock_handover_wait_seconds",
+                "How long this pod's oldest hand-over in progress has lasted; 0 if there is none",
+                callback -> {
+                    elections.forEach(election -> callback.call(handOverSeconds(List.of(election)), election.lock()));
+                    shardsLocks.forEach(shards -> callback.call(handOverSeconds(shards.elections()), shards.lock()));
+                },
+                "lock");
         transitions = registry.counter(
                 "holdfast_lock_transitions_total",
                 "What happened to the lock, as this pod saw it; why, if it was lost",
@@ -79,10 +88,11 @@ final class ElectionMetrics {
     }
 
     /**
-     * Adds a Shards lock, whose shards share the transition counters. It gets none of the gauges, which apply only to
-     * Leader locks.
+     * Adds a Shards lock, whose shards share the transition counters. Of the gauges, it gets only that for
+     * hand-overs.
      */
     void add(Shards shards) {
+        shardsLocks.add(shards);
         initTransitionCounters(shards.lock());
         shards.forEachElection((election, shard) -> election.observe(event -> {
             // Every shard reports the same quorum change, so count it only for shard 0.
@@ -114,6 +124,14 @@ final class ElectionMetrics {
                 && !election.isTakeable()
                 && holder.filter(one -> !Sharing.clusterOf(one.pod()).equals(ownCluster))
                         .isPresent();
+    }
+
+    private static double handOverSeconds(List<Election> elections) {
+        return elections.stream()
+                .flatMap(election -> election.term().stream())
+                .mapToDouble(term -> term.handOverDuration().toNanos() / 1e9)
+                .max()
+                .orElse(0);
     }
 
     private static double validitySeconds(Leadership leadership) {

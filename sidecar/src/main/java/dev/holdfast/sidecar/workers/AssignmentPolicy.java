@@ -40,6 +40,11 @@ sealed interface AssignmentPolicy permits LeaderAssignmentPolicy, WhenHeldAssign
         return false;
     }
 
+    /** Whether the replacement of a crashed worker continues its term, instead of getting a new one. */
+    default boolean continuesTermAfterCrash() {
+        return false;
+    }
+
     /** Called when a term has just entered the phase {@code EXPIRED}. */
     default void onExpired(WorkerCoordinator workerCoordinator, TermAssignment assignment) {}
 

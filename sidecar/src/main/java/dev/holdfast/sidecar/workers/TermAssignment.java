@@ -17,7 +17,7 @@ import dev.holdfast.redlock.election.ActiveTerm;
  * WORKER_UNKNOWN         the validity ends, and the pod has had no worker     UNASSIGNED
  * ASSIGNED               the validity ends                                    UNRESPONSIVE
  * UNRESPONSIVE           a lease has passed since the last poll, or work ends EXPIRED
- * ASSIGNED, EXPIRED      a worker that appeared after a first crash polls     ASSIGNED
+ * ASSIGNED, EXPIRED      a worker that appeared after a first crash polls     ENDED; with WhenHeld, ASSIGNED
  * UNRESPONSIVE, EXPIRED  WhenHeld: the worker polls, or later another one     ASSIGNED
  * EXPIRED                another worker or pod waits; for a shard, at once    ENDED
  * UNASSIGNED             all workers have gone, and another pod waits         ENDED
@@ -31,7 +31,7 @@ final class TermAssignment {
 
     /**
      * The value of {@link #highestWorkerSequenceNumberAtDisconnect} while workers keep crashing. Only a worker with a
-     * higher sequence number may continue the term, so this value excludes all new workers.
+     * higher sequence number may replace the crashed one, so this value excludes all new workers.
      */
     static final long SEQUENCE_THAT_BLOCKS_REPLACEMENT_WORKERS = NEVER - 1;
 
@@ -74,10 +74,10 @@ final class TermAssignment {
     long pollDueAtNanos = NEVER;
 
     /**
-     * Identifies the workers that may continue this term after its worker has disconnected; {@link #NEVER} while that
+     * Identifies the workers that may replace this term's worker after it has disconnected; {@link #NEVER} while that
      * worker has not disconnected. Workers are numbered in order of appearance, and this is the newest worker's number
-     * at the time of the disconnect. Only a worker with a higher number, such as the restarted process, may continue
-     * the term.
+     * at the time of the disconnect. Only a worker with a higher number, such as the restarted process, counts as a
+     * replacement.
      */
     long highestWorkerSequenceNumberAtDisconnect = NEVER;
 

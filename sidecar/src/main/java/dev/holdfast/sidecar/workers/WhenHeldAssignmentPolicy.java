@@ -5,9 +5,10 @@ import dev.holdfast.sidecar.workers.WorkerCoordinator.PollRequest;
 import java.time.Duration;
 
 /**
- * The rules for a Leader lock in a pod with the start policy {@code WhenHeld}. The pod's containers would keep running
- * without the lock, so the loss of a worker never ends the term. The same worker may continue it at any time, and
- * another worker after {@code lockDelay}, both with the same fencing token.
+ * The rules for a Leader lock in a pod with the start policy {@code WhenHeld}. The pod's containers may run only under
+ * the term in which they have started, so the loss of a worker never ends the term. The same worker or the replacement
+ * of a crashed one may continue it at any time, and another worker after {@code lockDelay}, all with the same fencing
+ * token.
  */
 final class WhenHeldAssignmentPolicy implements AssignmentPolicy {
 
@@ -25,6 +26,11 @@ final class WhenHeldAssignmentPolicy implements AssignmentPolicy {
                 || (assignment.phase == Phase.EXPIRED
                         && pollRequest.wantsNewTerm()
                         && workerCoordinator.remainingLockDelayNanos(assignment) <= 0);
+    }
+
+    @Override
+    public boolean continuesTermAfterCrash() {
+        return true;
     }
 
     /** Makes the waiting worker poll again as soon as {@code lockDelay} has passed. */

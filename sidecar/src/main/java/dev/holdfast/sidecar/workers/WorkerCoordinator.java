@@ -39,8 +39,9 @@ import java.util.function.Predicate;
  *   <li>A term begins, and the connected workers are told to poll. The first that wants a term gets it.
  *   <li>Each poll extends the worker's validity. It also renews the reservation for one lease duration, because a step
  *       of the work may block for longer than the validity.
- *   <li>If the worker crashes, a worker that appears afterwards may continue with the same fencing token. After a
- *       second crash within ten minutes it may not, except with {@code WhenHeld}.
+ *   <li>If the worker crashes, the first poll of a worker that appears afterwards ends the term, and this pod gets a
+ *       new one with a greater fencing token. After a second crash within ten minutes, the term expires instead. With
+ *       {@code WhenHeld}, the new worker always continues the term.
  *   <li>If the worker stops polling, the term expires once both validity and reservation have run out. The policy then
  *       hands it over, or lets a worker of this pod continue it.
  *   <li>If the worker resigns, the caller of {@link #resign} releases the term.
@@ -49,7 +50,7 @@ import java.util.function.Predicate;
  * <p><b>Invariants.</b> At most one worker works under a term, because the term passes to another worker only after the
  * previous one has closed its connection or has expired. A worker gets validity only in the response to its own poll,
  * so a frozen worker cannot extend its hold on the term. Exclusion between pods does not depend on this class: it
- * ends terms only by a hand-over, which waits for all granted validity.
+ * ends terms only by a hand-over, which waits for all granted validity, except that of a crashed worker.
  *
  * <p><b>Threading.</b> This is a state machine without threads or I/O, and is not thread-safe. The sidecar calls it
  * only on the event loop. All {@code long} times are nanoseconds on the clock of {@link WorkerHost#now}.
@@ -222,6 +223,9 @@ public class WorkerCoordinator {
         long pollAfter = defaultPollIntervalNanos();
         Map<ActiveTerm, Duration> validity = new HashMap<>();
         for (TermAssignment each : assignmentByTerm.values()) {
+            if (!policy.continuesTermAfterCrash() && replacesCrashedWorker(each, pollRequest, worker.sequenceNumber)) {
+                restartTerm(each);
+            }
             Duration validFor = mayGrantValidity(each, pollRequest, worker.sequenceNumber)
                     ? grantValidity(each, pollRequest)
                     : Duration.ZERO;
@@ -267,18 +271,34 @@ public class WorkerCoordinator {
 
     /** Whether the polling worker may be granted validity for this term. */
     boolean mayGrantValidity(TermAssignment assignment, PollRequest pollRequest, long workerSequenceNumber) {
-        boolean acceptsTerm = policy.mayAssignNewTermToWorker(this, pollRequest);
-        boolean isOwn = assignment.belongsTo(pollRequest.workerId());
-        boolean replacesCrashed =
-                acceptsTerm && workerSequenceNumber > assignment.highestWorkerSequenceNumberAtDisconnect;
+        if (replacesCrashedWorker(assignment, pollRequest, workerSequenceNumber)) {
+            return true;
+        }
         return switch (assignment.phase) {
-            case UNASSIGNED -> acceptsTerm;
+            case UNASSIGNED -> policy.mayAssignNewTermToWorker(this, pollRequest);
             case WORKER_UNKNOWN -> isFencingTokenListedInPoll(assignment, pollRequest);
-            case ASSIGNED -> isOwn ? policy.mayExtendValidity(this, assignment, pollRequest) : replacesCrashed;
-            case UNRESPONSIVE -> policy.mayContinueTermAfterValidityEnded(this, assignment, pollRequest);
-            case EXPIRED -> replacesCrashed || policy.mayContinueTermAfterValidityEnded(this, assignment, pollRequest);
+            case ASSIGNED ->
+                assignment.belongsTo(pollRequest.workerId()) && policy.mayExtendValidity(this, assignment, pollRequest);
+            case UNRESPONSIVE, EXPIRED -> policy.mayContinueTermAfterValidityEnded(this, assignment, pollRequest);
             case ENDED -> false;
         };
+    }
+
+    /** Whether the term's worker has crashed, and the polling worker has appeared since and wants a term. */
+    boolean replacesCrashedWorker(TermAssignment assignment, PollRequest pollRequest, long workerSequenceNumber) {
+        return workerSequenceNumber > assignment.highestWorkerSequenceNumberAtDisconnect
+                && (assignment.phase == Phase.EXPIRED
+                        || (assignment.phase == Phase.ASSIGNED && !assignment.belongsTo(pollRequest.workerId())))
+                && policy.mayAssignNewTermToWorker(this, pollRequest);
+    }
+
+    /**
+     * Replaces the term of a crashed worker with a new one. A database may still be running a query of that worker, and
+     * can refuse it only if the replacement has a greater fencing token.
+     */
+    void restartTerm(TermAssignment assignment) {
+        assignment.term.restartAfterCrash();
+        assignment.phase = Phase.ENDED;
     }
 
     /**
@@ -503,7 +523,7 @@ public class WorkerCoordinator {
 
     /**
      * Records that a worker's connection has closed. If the worker itself has closed its last open connection, its work
-     * has ended. The worker is then forgotten, and a new worker may continue its terms, unless this pod's workers are
+     * has ended. The worker is then forgotten, and a new worker may replace it at once, unless this pod's workers are
      * in a crash loop.
      */
     public void onDisconnected(String id, DisconnectCause cause) {

@@ -81,10 +81,10 @@ tags:
       | if a worker | then |
       |---|---|
       | stops polling | Its validity is no longer extended. When `leaseDuration` plus `lockDelay` have passed since its last poll, another worker or another pod gets the lock with a new token. In a pod with [`WhenHeld`](jobs.md), the sidecar instead keeps the lock and the token for the pod's next worker. |
-      | closes its connection without resigning | The sidecar assumes a crash. If a new worker starts in this pod before the crashed worker's validity expires, the new worker continues the term at once, with the same token. Workers that were already waiting do not continue it. |
+      | closes its connection without resigning | The sidecar assumes a crash. The first poll of a new worker in this pod ends the term, and the pod gets a new one with a greater token after `lockDelay`. That waits only for any validity that requests without `Holdfast-Worker` have got. Workers that were already waiting do not end the term. With `WhenHeld`, the new worker continues it with the same token. |
       | is the second worker of its pod to crash within ten minutes | The term ends when its validity has passed, and other pods get priority. This rule does not apply with `WhenHeld`. An exit does not count as a crash if the worker sent the line break of step 4 at least a second after its term began. |
       | exits or stops polling, and its pod has no other worker | The pod hands a Leader lock over once the term has ended and another pod is waiting. The pod gives up its shards even if no other pod is waiting. A later request without `Holdfast-Worker` can make the pod acquire shards again, but the pod then hands them back to the other pods, if there are any. |
-      | still sends its token during a hand-over | Its validity is extended for up to `handOverTimeoutMs`, 30 seconds by default. If it stops polling, the hand-over waits for one lease after its last poll, within the same limit. Neither rule applies under `holdfast-run`, or if the hand-over is caused by a pause, `maxHold`, a failed `appHealth` or the pod's termination. |
+      | still sends its token during a hand-over | Its validity is extended, by default [without a limit](leader.md#let-a-hand-over-wait-for-long-work). If it stops polling, the hand-over waits for one lease after its last poll. Neither rule applies if the hand-over is caused by `maxHold`, a failed `appHealth` or the pod's termination. |
   - name: processes
     description: |
       A process that has workers for several Leader locks can send all their polls in one request, and receive all their events on one connection. This costs
@@ -326,7 +326,7 @@ paths:
       summary: Give up the lock or a shard
       description: |
         Without `fencingToken`, this pod begins to hand over. It keeps the lock until the last `validForMs` has passed, which takes up to
-        10 seconds. If a worker reports that it is still stopping, the sidecar extends that worker's validity, and the hand-over can last until the lock's `handOverTimeout`.
+        10 seconds. If a worker reports that it is still stopping, the sidecar extends that worker's validity, and the hand-over waits for it.
         With `fencingToken`, the lock is released at once. So send the token only after all processes of this pod have stopped the work that uses it.
 
         For mode Shards, `shard` with `fencingToken` releases that shard at once. If you send neither field, this pod hands over all its shards, and
@@ -1190,7 +1190,7 @@ components:
           type: integer
           format: int64
           minimum: 1
-          description: Only in the response to a worker's poll. How long a hand-over waits for work that is still stopping.
+          description: Only in the response to a worker's poll. How long a hand-over waits for work that is still stopping. Ten years stand for no limit.
         unhealthy:
           type: string
           description: Only for `holdfast-run`. A message that is present if the supervised program has failed the `appHealth` check, or has not passed it yet.
@@ -1284,7 +1284,7 @@ components:
           type: integer
           format: int64
           minimum: 1
-          description: Only in the response to a worker's poll. The lock's `shardHandOverTimeout`.
+          description: Only in the response to a worker's poll. The lock's `shardHandOverTimeout`, if it has one.
     Shard:
       type: object
       additionalProperties: true

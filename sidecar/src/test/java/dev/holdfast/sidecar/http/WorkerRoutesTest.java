@@ -112,7 +112,7 @@ class WorkerRoutesTest {
             pod.election.setHandOverTimeout(Optional.of(Duration.ofMinutes(5)));
 
             assertThat(usual.getLong("leaseDurationMs")).isEqualTo(LONG.toMillis());
-            assertThat(usual.getLong("handOverTimeoutMs")).isEqualTo(30_000);
+            assertThat(Duration.ofMillis(usual.getLong("handOverTimeoutMs"))).hasDays(3650);
             assertThat(pod.worker("a").poll().getLong("handOverTimeoutMs")).isEqualTo(300_000);
         }
     }
@@ -196,7 +196,7 @@ class WorkerRoutesTest {
 
     @ParameterizedTest
     @ValueSource(booleans = {false, true})
-    void onlyAWorkerThatAppearsAfterACrashContinuesTheTerm(boolean isReset) throws Exception {
+    void onlyAWorkerThatAppearsAfterACrashGetsANewTermAtOnce(boolean isReset) throws Exception {
         try (LeaderPod pod = new LeaderPod(LONG)) {
             DedicatedConnection crashing = pod.worker("a").connect();
             long token = pod.worker("a").lead();
@@ -209,7 +209,8 @@ class WorkerRoutesTest {
                 pod.awaitConnections(1);
 
                 assertThat(pod.worker("b").poll().getBoolean("held")).isFalse();
-                assertThat(pod.worker("c").poll().getLong("fencingToken")).isEqualTo(token);
+                assertThat(pod.election.term().orElseThrow().isHandingOver()).isFalse();
+                assertThat(pod.worker("c").lead()).isGreaterThan(token);
             }
         }
     }
@@ -223,7 +224,7 @@ class WorkerRoutesTest {
             first.close();
             pod.awaitConnections(0);
             DedicatedConnection second = pod.worker("b").connect();
-            pod.worker("b").lead();
+            long token = pod.worker("b").lead();
             Thread.sleep(1000); // An earlier exit counts as a crash.
 
             if (saysSo) {
@@ -232,7 +233,14 @@ class WorkerRoutesTest {
             second.reset();
             pod.awaitConnections(0);
 
-            assertThat(pod.worker("c").poll().getBoolean("held")).isEqualTo(saysSo);
+            pod.worker("c").poll();
+            if (saysSo) {
+                assertThat(pod.worker("c").lead()).isGreaterThan(token);
+            } else {
+                await().during(Duration.ofMillis(500))
+                        .until(() -> !pod.election.term().orElseThrow().isHandingOver());
+                assertThat(pod.worker("c").poll().getBoolean("held")).isFalse();
+            }
         }
     }
 
@@ -365,7 +373,7 @@ class WorkerRoutesTest {
     @Test
     void pollForShardsReportsTheHandOverTimeout() throws Exception {
         try (ShardedPod pod = shardedPod()) {
-            assertThat(worker(pod, "a").poll().getLong("handOverTimeoutMs")).isEqualTo(30_000);
+            assertThat(worker(pod, "a").poll().containsKey("handOverTimeoutMs")).isFalse();
 
             pod.shards.setHandOverTimeout(Optional.of(Duration.ofMinutes(5)));
 

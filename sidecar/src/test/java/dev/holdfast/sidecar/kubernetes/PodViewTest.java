@@ -119,6 +119,21 @@ class PodViewTest {
         assertThat(view.creationGate()).isEqualTo(expected);
     }
 
+    @ParameterizedTest
+    @CsvSource({"False, 20", "True, 0"})
+    void unreadyTimeCountsByTheClockOfTheApiServer(String status, int seconds) {
+        String pod = "{'status':{'conditions':[{'type':'ContainersReady','status':'" + status
+                + "','lastTransitionTime':'2026-12-17T08:00:40Z'}]}}";
+
+        assertThat(view(pod).unreadyFor()).hasSeconds(seconds);
+    }
+
+    @Test
+    void gracePeriodIsThatOfTheSpec() {
+        assertThat(view("{'spec':{'terminationGracePeriodSeconds':90}}").gracePeriod())
+                .hasSeconds(90);
+    }
+
     @Test
     void otherFates() {
         String disrupted = "{'status':{'conditions':[{'type':'DisruptionTarget','status':'True'}]}}";

@@ -58,6 +58,23 @@ class ShardConditionsTest {
     }
 
     @Test
+    void podReportsAHandOverThatWaitsForItsWorker() throws Exception {
+        try (RedisCluster cluster = new RedisCluster(1, LEASE);
+                Shards shards = shards(cluster, "a", 2)) {
+            ShownPod a = new ShownPod(shards);
+            shards.follow();
+            a.shows("True Held format 8, holds 2 of 2");
+            var term = shards.elections().getFirst().term().orElseThrow();
+            term.assign("w1");
+            term.promise();
+
+            shards.suspend(true);
+
+            a.shows("True Held handing over, format 8, holds 1 of 2");
+        }
+    }
+
+    @Test
     void podWithoutAShardSaysWhy() throws Exception {
         try (RedisCluster cluster = new RedisCluster(1, LEASE);
                 Shards shards = shards(cluster, "a", 4)) {

@@ -129,14 +129,25 @@ class WorkerCoordinatorTest {
         assertThat(workerCoordinator.recordWorkerStoppingShardWork("a")).isTrue();
     }
 
+    /** Polls, and polls again for the new term if that has restarted the term of a crashed worker. */
+    private boolean getsTermAtOnce(WorkerCoordinator workerCoordinator, String id) {
+        WorkerCoordinator.PollResponse response = poll(workerCoordinator, id);
+        if (lock.held.getFirst().isRestarted) {
+            lock.release(lock.held.getFirst());
+            lock.acquire(0);
+            response = poll(workerCoordinator, id);
+        }
+        return !response.validityByTerm().isEmpty();
+    }
+
     /** Returns whether the worker has got a term. */
     private boolean workAndClose(
             WorkerCoordinator workerCoordinator, String id, long millis, DisconnectCause disconnectCause) {
         workerCoordinator.onConnected(id);
-        boolean hasTerm = !poll(workerCoordinator, id).validityByTerm().isEmpty();
+        boolean hasTerm = getsTermAtOnce(workerCoordinator, id);
         for (long left = millis; left > 0; left -= 3_000) {
             pass(workerCoordinator, Math.min(left, 3_000));
-            poll(workerCoordinator, id, 1L);
+            poll(workerCoordinator, id, lock.held.getFirst().token);
         }
         workerCoordinator.onDisconnected(id, disconnectCause);
         return hasTerm;
@@ -151,7 +162,7 @@ class WorkerCoordinatorTest {
         "SHARDS, BY_WORKER, 0, true",
         "WHEN_HELD, BY_WORKER, 0, false"
     })
-    void secondCrashWithinTenMinutesEndsTheTerm(
+    void secondCrashWithinTenMinutesLetsTheTermExpire(
             LockKind kind, DisconnectCause disconnectCause, long apart, boolean ends) {
         WorkerCoordinator workerCoordinator = new WorkerCoordinator(kind, lock, History.NONE);
         lock.acquire(0);
@@ -159,7 +170,7 @@ class WorkerCoordinatorTest {
 
         assertThat(workAndClose(workerCoordinator, "b", apart, disconnectCause)).isTrue();
 
-        assertThat(poll(workerCoordinator, "c").validityByTerm().isEmpty()).isEqualTo(ends);
+        assertThat(getsTermAtOnce(workerCoordinator, "c")).isEqualTo(!ends);
         assertThat(lock.isCrashLooping).isEqualTo(ends);
     }
 
@@ -185,6 +196,7 @@ class WorkerCoordinatorTest {
             workerCoordinator.onConnected("leader" + i);
             assertThat(workAndClose(workerCoordinator, "standby" + i, 0, DisconnectCause.BY_WORKER))
                     .isFalse();
+            assertThat(term.isHandingOver()).isFalse();
             workerCoordinator.resign("leader" + i, Optional.of(term));
             workerCoordinator.onDisconnected("leader" + i, DisconnectCause.BY_WORKER);
             lock.release(term);

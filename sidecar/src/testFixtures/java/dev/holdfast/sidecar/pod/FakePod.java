@@ -63,6 +63,8 @@ final class FakePod implements OwnPod {
         PodView view = new PodView(
                 containersPhase,
                 isReady,
+                Duration.ZERO,
+                Duration.ofSeconds(30),
                 isCreated,
                 terminationState,
                 image,

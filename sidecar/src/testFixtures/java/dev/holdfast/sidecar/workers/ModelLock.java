@@ -27,6 +27,7 @@ final class ModelLock implements WorkerHost {
     boolean isCrashLooping;
     boolean isSupervised = true;
     Consumer<ModelTerm> onGivenUp = _ -> {};
+    Consumer<ModelTerm> onValidityRevoked = _ -> {};
 
     private final List<Runnable> replies = new ArrayList<>();
     private long updateAt;

@@ -7,6 +7,7 @@ import java.time.Duration;
 final class ModelTerm implements ActiveTerm {
 
     static final long MAX_VALIDITY_MILLIS = 10_000;
+    /** The timeout of a hand-over, as if the lock had set one. */
     static final long MAX_HANDOVER_MILLIS = 30_000;
 
     final int shard;
@@ -19,6 +20,12 @@ final class ModelTerm implements ActiveTerm {
 
     /** Whether {@link WorkerCoordinator} has begun the hand-over. */
     boolean isGivenUp;
+
+    /** Whether {@link WorkerCoordinator} has ended it for the replacement of a crashed worker. */
+    boolean isRestarted;
+
+    /** Until when a caller without a worker id may rely on it. */
+    long validForOthersUntil;
 
     boolean isOver;
     String worker = "";
@@ -101,8 +108,19 @@ final class ModelTerm implements ActiveTerm {
     }
 
     @Override
-    public void stopProlonging() {
+    public Duration handOverDuration() {
+        return Duration.ofMillis(handOverSince < 0 ? 0 : lock.millis - handOverSince);
+    }
+
+    @Override
+    public void restartAfterCrash() {
+        isRestarted = !isHandingOver();
+        beginHandOver(false);
         mayBeProlonged = false;
+        hasLockDelay = true;
+        validUntil = Math.min(validUntil, Math.max(lock.millis, validForOthersUntil));
+        lock.onValidityRevoked.accept(this);
+        lock.onChange();
     }
 
     @Override

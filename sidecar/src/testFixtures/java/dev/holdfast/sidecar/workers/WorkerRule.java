@@ -4,16 +4,16 @@ package dev.holdfast.sidecar.workers;
 enum WorkerRule {
     /** No worker and no other pod begins while a living worker relies on its validity. */
     ONE_WORKER,
-    /** Only a worker that appears after the end of another one gets its token, except with WhenHeld. */
+    /** No worker gets the token of another one, except with WhenHeld. */
     NEW_TOKEN,
-    /** The next worker waits for lockDelay after a silent one. */
+    /** The next worker waits for lockDelay after a silent or crashed one. With WhenHeld, a replacement does not. */
     LOCK_DELAY,
     /** The next worker begins no sooner than a lease after the last poll of a silent one, within the limits of a hand-over. */
     LONG_STEP,
     /** A worker that polls as it was told keeps its validity, also while a hand-over waits for it. */
     KEEPS_TERM,
-    /** The first worker after a first crash continues the term with its first poll. */
-    CONTINUES_AFTER_CRASH,
+    /** The first worker after a first crash restarts the term with its first poll, or continues it with WhenHeld. */
+    RECOVERS_AFTER_CRASH,
     /** A Leader lock is given up only for a worker or pod that wants it, never with WhenHeld, and never under plain HTTP. */
     KEEPS_LOCK,
     /** If a healthy worker waits, one works within the lease, lockDelay and 2 s after the last fault, or 15 s more if that has two steps. */

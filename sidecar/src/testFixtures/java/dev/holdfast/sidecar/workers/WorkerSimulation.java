@@ -60,6 +60,10 @@ final class WorkerSimulation {
 
         long elsewhereUntil;
         boolean wasElsewhere;
+
+        /** Whether the last term has named this pod as its successor. */
+        boolean isReservedForThisPod;
+
         long freeAt;
         long servedAt;
 
@@ -100,6 +104,7 @@ final class WorkerSimulation {
                 .toList();
         this.sidecar = Optional.of(fault.createWithFault(kind, lock, History.NONE));
         lock.onGivenUp = this::onGivenUp;
+        lock.onValidityRevoked = this::onValidityRevoked;
     }
 
     /** Throws {@link WorkerRule.RuleViolation} for the first rule that the schedule breaks. */
@@ -143,7 +148,7 @@ final class WorkerSimulation {
             default ->
                 toATerm("is lost", term -> {
                     handOver(term, false);
-                    term.stopProlonging();
+                    term.mayBeProlonged = false;
                     term.isGivenUp = false;
                     release(term, true);
                 });
@@ -285,7 +290,9 @@ final class WorkerSimulation {
             // Shards know no priority, so each member gets its part of those that other pods have.
             boolean comesLast =
                     kind == LockKind.SHARDS ? hasGone && !shard.wasElsewhere : hasGone || lock.isCrashLooping;
-            shard.wasElsewhere = lock.hasStandby && (!campaigns || comesLast || random.nextBoolean());
+            shard.wasElsewhere = lock.hasStandby
+                    && (!campaigns || (!shard.isReservedForThisPod && (comesLast || random.nextBoolean())));
+            shard.isReservedForThisPod = false;
             if (shard.wasElsewhere) {
                 requireFree(shard, "another pod");
                 shard.elsewhereUntil = lock.millis + random.nextLong(2 * lock.lease);
@@ -303,6 +310,7 @@ final class WorkerSimulation {
         Shard shard = shards.get(term.shard);
         lock.release(term);
         shard.term = null;
+        shard.isReservedForThisPod = term.isRestarted;
         if (!term.isGivenUp || term.mayBeProlonged) {
             long limit = term.mayBeProlonged ? term.handOverSince + ModelTerm.MAX_HANDOVER_MILLIS : 0;
             shard.protectedUntil = Math.min(shard.protectedUntil, limit);
@@ -326,6 +334,7 @@ final class WorkerSimulation {
                 require(limit.isEmpty() || !term.worker.isEmpty(), WorkerRule.PROTOCOL, () -> term + " has a limit");
                 long validFor = term.promise(limit.map(Duration::toMillis).orElse(ModelTerm.MAX_VALIDITY_MILLIS))
                         .toMillis();
+                term.validForOthersUntil = Math.max(term.validForOthersUntil, lock.millis + validFor);
                 if (term.worker.isEmpty() && !(kind == LockKind.SHARDS && hasHadWorkers)) {
                     // The sidecar cannot know that this caller does not work.
                     Shard shard = shards.get(term.shard);
@@ -357,8 +366,9 @@ final class WorkerSimulation {
                 onValidity(worker, term, validFor.toMillis());
             } else {
                 // A shard whose validity has just ended is released.
-                boolean isDue = orphans.contains(term) && !(kind == LockKind.SHARDS && term.isGivenUp);
-                require(!isDue, WorkerRule.CONTINUES_AFTER_CRASH, () -> worker.id + " lacks " + term);
+                boolean isDue =
+                        orphans.contains(term) && !term.isRestarted && !(kind == LockKind.SHARDS && term.isGivenUp);
+                require(!isDue, WorkerRule.RECOVERS_AFTER_CRASH, () -> worker.id + " waits for " + term);
             }
         }
         return response;
@@ -380,7 +390,8 @@ final class WorkerSimulation {
             log(worker.id + " gets " + term);
         }
         requireFree(shard, worker.id);
-        if (before != null && before != worker && !(shard.token == term.token && mayReplace(shard, worker))) {
+        boolean continues = kind == LockKind.WHEN_HELD && shard.token == term.token && mayReplace(shard, worker);
+        if (before != null && before != worker && !continues) {
             require(
                     kind == LockKind.WHEN_HELD || shard.token != term.token,
                     WorkerRule.NEW_TOKEN,
@@ -421,6 +432,14 @@ final class WorkerSimulation {
         boolean givesWay =
                 kind == LockKind.SHARDS && lock.hasStandby && lock.millis < crashForgottenAt && term.mayBeProlonged;
         require(!isReliedOn || givesWay, WorkerRule.KEEPS_TERM, () -> term + " has a worker");
+    }
+
+    private void onValidityRevoked(ModelTerm term) {
+        log(term + " is restarted");
+        Shard shard = shards.get(term.shard);
+        require(kind != LockKind.WHEN_HELD, WorkerRule.KEEPS_LOCK, term::toString);
+        requireFree(shard, "a new term");
+        shard.validUntil = Math.min(shard.validUntil, lock.millis);
     }
 
     private void requireFree(Shard shard, String next) {

@@ -12,8 +12,9 @@ enum WorkersFault {
     NONE,
     SHARES_A_TERM,
     GIVES_A_RESUMED_TERM_TO_ANYONE,
-    LETS_A_STANDBY_CONTINUE,
-    LETS_NOBODY_CONTINUE,
+    TAKES_A_STANDBY_FOR_A_REPLACEMENT,
+    SEES_NO_REPLACEMENT,
+    KEEPS_THE_TOKEN_AFTER_A_CRASH,
     TRUSTS_EACH_CLOSE,
     ACCEPTS_EACH_RESIGNATION,
     NEVER_EXPIRES,
@@ -51,10 +52,24 @@ enum WorkersFault {
                     it.phase == Phase.ASSIGNED || super.mayGrantValidity(it, pollRequest, workerNumber);
                 case GIVES_A_RESUMED_TERM_TO_ANYONE ->
                     it.phase == Phase.WORKER_UNKNOWN || super.mayGrantValidity(it, pollRequest, workerNumber);
-                case LETS_A_STANDBY_CONTINUE -> super.mayGrantValidity(it, pollRequest, TermAssignment.NEVER);
-                case LETS_NOBODY_CONTINUE -> super.mayGrantValidity(it, pollRequest, 0);
                 default -> super.mayGrantValidity(it, pollRequest, workerNumber);
             };
+        }
+
+        @Override
+        boolean replacesCrashedWorker(TermAssignment it, PollRequest pollRequest, long workerNumber) {
+            return fault != SEES_NO_REPLACEMENT
+                    && super.replacesCrashedWorker(
+                            it,
+                            pollRequest,
+                            fault == TAKES_A_STANDBY_FOR_A_REPLACEMENT ? TermAssignment.NEVER : workerNumber);
+        }
+
+        @Override
+        void restartTerm(TermAssignment it) {
+            if (fault != KEEPS_THE_TOKEN_AFTER_A_CRASH) {
+                super.restartTerm(it);
+            }
         }
 
         @Override
@@ -103,7 +118,7 @@ enum WorkersFault {
         void handOverTerm(TermAssignment it) {
             if (fault == SKIPS_LOCK_DELAY) {
                 it.term.handOver(false);
-                it.term.stopProlonging();
+                ((ModelTerm) it.term).mayBeProlonged = false;
             }
             super.handOverTerm(it);
         }
