@@ -35,7 +35,7 @@ type pod struct {
 	url, dir      string
 	token         atomic.Int64
 	validForMs    atomic.Int64
-	isHandingOver atomic.Bool
+	isHandingOver atomic.Bool // The validity is no longer extended, as at the timeout of a hand-over.
 	isUnhealthy   atomic.Bool
 	hasOneHolder  atomic.Bool                      // Otherwise each response has slot 1.
 	isTooOld      atomic.Bool                      // The responses lack pollAfterMs.
@@ -79,7 +79,11 @@ func (p *pod) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		p.releases <- r.Header.Get(supervision.Header) + string(body)
 	default:
 		p.requests.Add(1)
-		until := time.Now().UnixMilli() + p.validForMs.Load()
+		validForMs := p.validForMs.Load()
+		if p.isHandingOver.Load() {
+			validForMs = max(1, p.validUntilMs.Load()-time.Now().UnixMilli())
+		}
+		until := time.Now().UnixMilli() + validForMs
 		if fault := p.fault.Load(); fault != nil {
 			(*fault)(w, r)
 		}
@@ -93,7 +97,7 @@ func (p *pod) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			pollAfter = ""
 		}
 		fmt.Fprintf(w, `{"mode":"Leader","leaseId":"a",%s%s"fencingToken":%d,"validForMs":%d,"handingOver":%t,"unhealthy":%q}`,
-			slot, pollAfter, p.token.Load(), p.validForMs.Load(), p.isHandingOver.Load(), map[bool]string{true: "its check fails"}[p.isUnhealthy.Load()])
+			slot, pollAfter, p.token.Load(), validForMs, p.isHandingOver.Load(), map[bool]string{true: "its check fails"}[p.isUnhealthy.Load()])
 	}
 }
 

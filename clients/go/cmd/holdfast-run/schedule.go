@@ -39,7 +39,10 @@ func minValidityToStart(grace time.Duration) time.Duration {
 // reports SIGTERM at most once, because many programs skip their graceful shutdown on a second one.
 func (s *stopSchedule) dueSignals(now, validFor time.Duration, mustStop bool) (terminate, kill bool, wait time.Duration) {
 	untilKill := min(validFor-killMarginBeforeExpiry, s.killAt-now)
-	if !s.isStopping && (mustStop || untilKill <= s.grace) {
+	if !s.isStopping && mustStop {
+		// In a hand-over, the sidecar extends the validity for as long as the program may take to stop.
+		terminate, s.isStopping = true, true
+	} else if !s.isStopping && untilKill <= s.grace {
 		// Set a final deadline for SIGKILL now. Otherwise, if renewals recover, a program that hangs during shutdown
 		// would keep the lock forever.
 		terminate, s.isStopping, s.killAt = true, true, now+untilKill

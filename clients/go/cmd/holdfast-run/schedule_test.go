@@ -52,10 +52,16 @@ func TestSilenceAtEveryPhaseOfRenewal(t *testing.T) {
 	}
 }
 
-func TestHandOverLeavesTheRestOfThePromise(t *testing.T) {
+func TestHandOverLastsWhileTheSidecarExtendsTheValidity(t *testing.T) {
 	plan := newStopSchedule(time.Second)
 	if terminate, kill, wait := plan.dueSignals(0, 8*time.Second, true); !terminate || kill || wait != 8*time.Second-killMarginBeforeExpiry {
 		t.Error(terminate, kill, wait)
+	}
+	if terminate, kill, _ := plan.dueSignals(time.Hour, killMarginBeforeExpiry+1, true); terminate || kill {
+		t.Error(terminate, kill)
+	}
+	if _, kill, _ := plan.dueSignals(time.Hour, killMarginBeforeExpiry, true); !kill {
+		t.Error("no SIGKILL")
 	}
 }
 

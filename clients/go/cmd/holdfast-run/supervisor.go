@@ -279,7 +279,7 @@ func (s *supervisor) watchProgram(ctx context.Context, lease holdfast.Lease, p *
 			break
 		}
 		if terminate {
-			log.Printf("sent %s, %.1f s before SIGKILL; %s", signalName(s.stopSignal), wait.Seconds(), stopReason(lease))
+			log.Printf("sent %s; %s", signalName(s.stopSignal), stopReason(lease))
 		}
 		if hasReaped && p.pid == 0 {
 			p.stopOrphans()

@@ -65,10 +65,9 @@ class GunicornE2eTest extends NamespacePerExample {
         List<Leader> crash = failover("a process is killed", worker -> signal("KILL", worker))
                 .leaders()
                 .inOrder();
-        assertThat(crash)
-                .hasSize(2)
-                .extracting(Leader::token)
-                .containsOnly(crash.getFirst().token());
+        assertThat(crash).hasSize(2);
+        assertThat(crash.getLast().pod()).isEqualTo(crash.getFirst().pod());
+        assertThat(crash.getLast().token()).isGreaterThan(crash.getFirst().token());
 
         WorkLog freeze = failover("a process is frozen", worker -> signal("STOP", worker));
         assertThat(freeze.longestGap()).isLessThan(LEASE.plusSeconds(2));

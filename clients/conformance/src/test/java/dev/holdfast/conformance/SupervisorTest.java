@@ -26,12 +26,14 @@ import java.util.concurrent.Callable;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** What holdfast-run needs from a real sidecar. Its own tests have a fake one. */
@@ -123,6 +125,21 @@ class SupervisorTest {
         assertThat(run(lock, "true").waitFor(4, TimeUnit.SECONDS)).isFalse();
         assertThat(nodes.server(0).heldBy("pod"))
                 .anyMatch(key -> key.contains(lock.equals("reports") ? lock : "orders/k"));
+    }
+
+    /** The program needs longer than a lease to stop. */
+    @ParameterizedTest
+    @CsvSource({"8, saved", "100,"})
+    void programMayStopUntilTheTimeoutOfAHandOver(int seconds, @Nullable String lastLine) throws Exception {
+        start("handOverTimeout", "12s");
+        String stop = "trap 'sleep " + seconds + "; echo saved; exit' TERM";
+        Process program = run("reports", stop + "; echo working; while sleep 0.1; do :; done");
+        assertThat(program.inputReader(UTF_8).readLine()).isEqualTo("working");
+
+        Scenarios.send("POST", sidecar.baseUrl() + "/v1/locks/reports/resign");
+
+        assertThat(program.inputReader(UTF_8).readLine()).isEqualTo(lastLine);
+        assertThat(program.waitFor()).isEqualTo(75);
     }
 
     @Test
