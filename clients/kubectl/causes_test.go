@@ -132,6 +132,7 @@ var troubleScenarios = map[string]troubleScenario{
 
 	"The lock's Service does not respond.|HolderNotReady": exampleScenario(true, "the holder is not ready", "it gets no traffic"),
 	"ReadinessGateMissing":                                exampleScenario(true, "a pod lacks the gate", "restart their workload"),
+	"HandOverDelayed":                                     lockConditionScenario(true, healthyExample, "True", "Degraded"),
 	"HolderIdle|NoHealthyPod|TargetPortMissing":           lockConditionScenario(true, healthyExample, "True", "Degraded"),
 
 	"RunsWithoutLock|HolderNotRunning":                  lockConditionScenario(true, healthyExample, "True", "Degraded"),

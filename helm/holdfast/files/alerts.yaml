@@ -156,6 +156,17 @@ groups:
             was frozen or had too little CPU, or too few Redis nodes answered. Its last work may overlap with that of the next holder, unless the
             resource checks fencing tokens. Check the pod's log and its Kubernetes node at that time.
           runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastleaselost
+      - alert: HoldfastHandOverDelayed
+        expr: |-
+          max by (cluster, namespace, lock, pod) (holdfast_lock_handover_wait_seconds) > 300
+        labels:
+          severity: warning
+        annotations:
+          summary: Pod {{ $labels.namespace }}/{{ $labels.pod }}{{ with $labels.cluster }} in cluster {{ . }}{{ end }} delays a hand-over of lock {{ $labels.lock }}
+          description: >-
+            Pod {{ $labels.pod }} in namespace {{ $labels.namespace }} has been asked to give up lock {{ $labels.lock }}, or a shard of it,
+            over five minutes ago. Its work has not stopped, so no other pod can start. If the work hangs, delete the pod.
+          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfasthandoverdelayed
       - alert: HoldfastMutexLeaseLost
         # Locks of modes Leader and Shards have the alert above. The mode is read over the same ten minutes, because the pods may be gone.
         expr: |-

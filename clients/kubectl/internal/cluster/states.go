@@ -29,6 +29,7 @@ const (
 const (
 	ClusterNameMissing   Reason = "ClusterNameMissing"
 	ClusterNameTaken     Reason = "ClusterNameTaken"
+	HandOverDelayed      Reason = "HandOverDelayed"
 	HandOverFailed       Reason = "HandOverFailed"
 	HolderIdle           Reason = "HolderIdle"
 	HolderNotReady       Reason = "HolderNotReady"

@@ -30,6 +30,7 @@ final class AlertScenarios {
         return List.of(
                 unhealthyApplication(),
                 endedWorker(),
+                workThatNeverStops(),
                 holderCutOffFromRedis(),
                 labelAddedToRunningPod(),
                 splitDns(),
@@ -94,6 +95,19 @@ final class AlertScenarios {
                     prometheus.awaitMatch(it.seriesSelector("holdfast_lock_held") + " == 1");
                     AlertNamespace.dropPackets(it.awaitPod("holder"), 6379);
                 });
+    }
+
+    private static AlertScenario workThatNeverStops() {
+        return AlertScenario.of("hung", "HoldfastHandOverDelayed").given(it -> {
+            it.applyLock("work", "");
+            it.applyApp("app", "work", """
+                    poll() { curl -sf -H 'Holdfast-Worker: first' "$@"; }
+                    until state=$(poll $LOCKS/work/held); do sleep 1; done
+                    [[ $state =~ fencingToken.:([0-9]+) ]]
+                    poll $LOCKS/work/resign -d '{}'
+                    while sleep 1; do poll -o /dev/null -H "Holdfast-Tokens: ${BASH_REMATCH[1]}" $LOCKS/work; done
+                    """);
+        });
     }
 
     private static AlertScenario labelAddedToRunningPod() {

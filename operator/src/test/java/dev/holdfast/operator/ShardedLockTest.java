@@ -97,6 +97,17 @@ class ShardedLockTest {
     }
 
     @Test
+    void statusNamesThePodThatDelaysAHandOver() {
+        namespace.createLock(LOCK, "{mode: Shards, shards: 4, leaseDuration: 1s}");
+        pods.create("slow", "10.1.1.1", LOCK);
+        pods.reportShards("slow", LOCK, 4, 7, 0, 1);
+        pods.report("slow", LOCK, "Held", "handing over, overdue, holds 2 of 4 shards of " + LOCK);
+
+        namespace.awaitLock(LOCK, "Degraded", "HandOverDelayed");
+        assertThat(namespace.lockCondition(LOCK, "Degraded").getMessage()).contains("to stop: slow;");
+    }
+
+    @Test
     void statusNamesTheSidecarsThatIgnoreShardHandOverTimeout() {
         namespace.createLock(LOCK, "{mode: Shards, shards: 4, leaseDuration: 1s, shardHandOverTimeout: 5m}");
         pods.create("released", "10.1.1.1", LOCK);
@@ -106,7 +117,7 @@ class ShardedLockTest {
 
         namespace.awaitLock(LOCK, "HandOverTimeoutApplied", "SidecarsIgnoreIt");
         assertThat(namespace.lockCondition(LOCK, "HandOverTimeoutApplied").getMessage())
-                .contains("ignore shardHandOverTimeout, and wait for 30s: released;");
+                .contains("ignore shardHandOverTimeout: released;");
 
         pods.delete("released");
         namespace.awaitLock(LOCK, "HandOverTimeoutApplied", "Applied");

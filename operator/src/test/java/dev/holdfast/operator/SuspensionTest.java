@@ -133,6 +133,35 @@ class SuspensionTest {
     }
 
     @Test
+    void onlyAHolderThatWaitsForItsWorkOutlastsTheTimeoutOfAPause() throws Exception {
+        team.createReadyLock("slow", SPEC);
+        team.createReadyLock("deaf", SPEC);
+        try (Redlock slow = start("slow-1", "slow");
+                Redlock deaf = start("deaf-1", "deaf")) {
+            Lease stopping = hold(slow, "slow");
+            Lease ignoring = hold(deaf, "deaf");
+            String report = "holds slow with fencing token " + stopping.fencingToken();
+            pods.report("slow-1", "slow", "Held", "handing over, " + report);
+
+            suspend("slow", true);
+            team.asTeam.awaitLock("slow", "Suspended", "HandingOver");
+            suspend("deaf", true);
+
+            ignoring.ended().get();
+            team.asTeam.awaitLock("deaf", "Suspended", "Suspended");
+            assertThat(stopping.isHeld()).isTrue();
+            pods.report("slow-1", "slow", "Held", "handing over, overdue, " + report);
+            team.asTeam.awaitLock("slow", "Degraded", "HandOverDelayed");
+            assertThat(team.asTeam.status("slow").orElseThrow().degradedPods()).containsExactly("slow-1");
+            assertThat(suspended("slow").getStatus()).isEqualTo("False");
+
+            pods.report("slow-1", "slow", "Suspended", "the lock is suspended");
+            stopping.release("holdfast-suspend", Departure.IN_ORDER).get();
+            team.asTeam.awaitLock("slow", "Suspended", "Suspended");
+        }
+    }
+
+    @Test
     void thePauseOutlastsTheLossOfAMajorityButDoesNotReachALaterLockOfTheSameName() throws Exception {
         team.createReadyLock("books", SUSPENDED);
         team.asTeam.awaitLock("books", "Suspended", "Suspended");

@@ -1,5 +1,6 @@
 package dev.holdfast.operator.lock;
 
+import dev.holdfast.contract.ConditionMessage.Flag;
 import dev.holdfast.contract.PodContract;
 import dev.holdfast.contract.Start;
 import dev.holdfast.crds.DistributedLock;
@@ -31,6 +32,7 @@ import java.util.stream.Stream;
  *   <li>The containers of a {@code WhenHeld} holder do not run.
  *   <li>A holder keeps the lock, although all workers of its application have exited or stopped polling the sidecar.
  *   <li>The lock has an {@link Outage}.
+ *   <li>A hand-over has waited for a holder's work for over a minute.
  *   <li>Pods lack the readiness gate.
  * </ul>
  *
@@ -80,7 +82,28 @@ record DegradedCondition(String reason, String message, List<String> affectedPod
                 .or(() -> detectHolderNotRunning(pods))
                 .or(() -> detectHolderWithoutLiveWorker(pods))
                 .or(() -> outage.map(Outage::condition))
+                .or(() -> detectDelayedHandOver(pods))
                 .or(() -> detectMissingReadinessGate(spec, pods));
+    }
+
+    /** Computes the condition of a lock with shards. */
+    static Optional<DegradedCondition> ofShards(LockHolders pods) {
+        return detectPodsNotReporting(pods).or(() -> detectDelayedHandOver(pods));
+    }
+
+    private static Optional<DegradedCondition> detectDelayedHandOver(LockHolders pods) {
+        return Optional.of(pods.holderPods().stream()
+                        .map(pod -> pod.getMetadata().getName())
+                        .filter(name -> PauseController.reports(Flag.OVERDUE, name, pods))
+                        .sorted()
+                        .toList())
+                .filter(names -> !names.isEmpty())
+                .map(names -> new DegradedCondition(
+                        "HandOverDelayed",
+                        "a hand-over has waited over a minute for the work of these pods to stop: "
+                                + ShardStatus.joinAbbreviated(names)
+                                + "; wait for the work, or delete the pod if it hangs",
+                        names));
     }
 
     /**
@@ -118,9 +141,9 @@ record DegradedCondition(String reason, String message, List<String> affectedPod
 
     /**
      * Returns the condition {@code PodNotReporting} if any pod reports a lease that has ended on Redis, or holds one
-     * there without reporting it. This is the only reason for which a lock with shards can be degraded.
+     * there without reporting it.
      */
-    static Optional<DegradedCondition> detectPodsNotReporting(LockHolders pods) {
+    private static Optional<DegradedCondition> detectPodsNotReporting(LockHolders pods) {
         return Optional.of(pods.podNamesContradictedByRedis())
                 .filter(names -> !names.isEmpty())
                 .map(names -> new DegradedCondition(

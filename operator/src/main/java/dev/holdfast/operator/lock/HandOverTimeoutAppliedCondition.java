@@ -8,7 +8,7 @@ import java.util.List;
 /**
  * The condition {@code HandOverTimeoutApplied} of a lock with {@code handOverTimeout} or {@code shardHandOverTimeout}.
  * It names the pods whose sidecars have not confirmed that they apply the setting. A kubelet may deliver the lock's new
- * file minutes late, and until then a hand-over does not wait for work that needs the longer timeout.
+ * file minutes late, and until then a hand-over follows the sidecar's default.
  */
 final class HandOverTimeoutAppliedCondition {
 
@@ -37,7 +37,7 @@ final class HandOverTimeoutAppliedCondition {
                     TYPE,
                     false,
                     "SidecarsIgnoreIt",
-                    "the sidecars of these pods ignore " + field + ", and wait for 30s: "
+                    "the sidecars of these pods ignore " + field + ": "
                             + ShardStatus.joinAbbreviated(ignoring)
                             + "; a new setting needs up to two minutes; if they stay here, restart the pods");
         }

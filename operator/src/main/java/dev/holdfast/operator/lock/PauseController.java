@@ -1,5 +1,6 @@
 package dev.holdfast.operator.lock;
 
+import dev.holdfast.contract.ConditionMessage.Flag;
 import dev.holdfast.contract.PodContract;
 import dev.holdfast.contract.Preference;
 import dev.holdfast.contract.ResignRequest;
@@ -40,8 +41,8 @@ import java.util.stream.Collectors;
  *       marker.
  *   <li>The operator sets the marker on the free slots, and requests a hand-over from each holder. The request names
  *       the marker as successor, so that no pod gets the released slot.
- *   <li>A holder that does not hand over in time is displaced: the Redis nodes stop renewing its lease. A holder whose
- *       containers would keep running without the lock is exempt.
+ *   <li>A holder that does not react in time is displaced: the Redis nodes stop renewing its lease. A holder that
+ *       waits for its work to stop is exempt, and so is one whose containers would keep running without the lock.
  *   <li>The operator sets the marker again periodically, because Redis nodes may lose their data.
  *   <li>To resume, the operator first removes the condition {@code Suspended}, and then the marker.
  * </ol>
@@ -154,7 +155,8 @@ final class PauseController {
                                 >= timeoutBeforeBlockingRenewal(
                                                 lock, pods.pod(lease.getKey().pod()))
                                         .toNanos()
-                        && !wouldKeepRunningWithoutLock(lease.getKey().pod(), pods))
+                        && !wouldKeepRunningWithoutLock(lease.getKey().pod(), pods)
+                        && !reports(Flag.AWAITING_WORK, lease.getKey().pod(), pods))
                 .map(lease -> lease.getKey().pod())
                 .collect(Collectors.toSet());
         Duration watchFor = mayAnyHolderReleaseLockSoon(List.copyOf(pauseProgress.firstSeenNanosByLease.keySet()), pods)
@@ -167,12 +169,13 @@ final class PauseController {
     }
 
     /**
-     * How long a holder may keep its lease during a pause before the Redis nodes stop renewing it. This is normally
-     * {@link #HAND_OVER_TIMEOUT}.
+     * How long a holder may keep its lease during a pause, unless it reports that it waits for its work to stop. This
+     * is normally {@link #HAND_OVER_TIMEOUT}.
      *
      * <p>If the pause is for a change of the shard count and the pod has confirmed the new count, {@code
      * shardHandOverTimeout} is added, so that the pod can finish its running work. Such a pause ends automatically, so
-     * unfinished work would overlap with the work on the new shards.
+     * unfinished work would overlap with the work on the new shards. That matters for the last release's sidecars,
+     * which do not report their wait.
      */
     static Duration timeoutBeforeBlockingRenewal(DistributedLock lock, Optional<Pod> holder) {
         DistributedLockSpec spec = lock.getSpec();
@@ -192,13 +195,23 @@ final class PauseController {
      * the release, before a sidecar whose file does not show the pause yet acquires the lock.
      *
      * <p>A holder whose containers would keep running without the lock, such as a Job's pod with the start policy
-     * {@code WhenHeld}, is never asked to hand over and may keep the lock for hours. For such a holder, the result is
-     * true only while another pod is campaigning.
+     * {@code WhenHeld}, is never asked to hand over and may keep the lock for hours. So may a holder whose
+     * work is overdue. For such holders, the result is true only while another pod is campaigning.
      */
     private static boolean mayAnyHolderReleaseLockSoon(List<ActiveLease> leases, LockHolders pods) {
         return leases.stream()
                 .anyMatch(lease -> !lease.isRenewalBlocked()
-                        && (!wouldKeepRunningWithoutLock(lease.pod(), pods) || isAnyPodCampaigning(pods)));
+                        && (isAnyPodCampaigning(pods)
+                                || !(wouldKeepRunningWithoutLock(lease.pod(), pods)
+                                        || reports(Flag.OVERDUE, lease.pod(), pods))));
+    }
+
+    /** Whether the pod's condition has this flag. The report of a pod on a lost Kubernetes node may be stale. */
+    static boolean reports(Flag flag, String pod, LockHolders pods) {
+        return pods.pod(pod)
+                .filter(it -> !LockHolders.isOnLostKubernetesNode(it)
+                        && LockHolders.conditionMessage(pods.lockName(), it).has(flag))
+                .isPresent();
     }
 
     /** Requests that the holders hand over, and corrects the conditions of pods whose leases have certainly expired. */

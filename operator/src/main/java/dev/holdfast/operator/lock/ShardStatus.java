@@ -55,7 +55,7 @@ record ShardStatus(DistributedLock lock, LockHolders pods, LockLayout layout, Pa
 
     @Override
     public Optional<DegradedCondition> degraded() {
-        return DegradedCondition.detectPodsNotReporting(pods);
+        return DegradedCondition.ofShards(pods);
     }
 
     /**
