@@ -78,8 +78,10 @@ func (w *worker) runLeaderTerm(ctx context.Context, r response, work func(contex
 		stop()
 		<-stopped
 	}()
+	lease := t.newLease(w.lock, "", r.Slot, t.token)
+	lease.allowsSeveralLeaders = r.Slot != noSlot
 	startedAt := time.Now()
-	err = work(t.ctx, t.newLease(w.lock, "", r.Slot, t.token))
+	err = work(t.ctx, lease)
 	switch {
 	case t.check() != nil:
 		t.logStopReason(err)

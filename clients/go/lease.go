@@ -19,6 +19,8 @@ type Lease struct {
 	token int64
 	fence string
 	slot  int
+
+	allowsSeveralLeaders bool
 }
 
 // FencingToken returns a number that is greater than the token of every earlier holder. Send it with each write, so
@@ -32,6 +34,10 @@ func (l Lease) Fence() string { return l.fence }
 // Slot returns the zero-based index of this holder among the holders of the lock. For a [Shard], it is the shard
 // number.
 func (l Lease) Slot() int { return l.slot }
+
+// AllowsSeveralLeaders reports whether this is a term of a Leader lock whose holders was above 1 when the term began.
+// Work that must be the only leader can use it to refuse such a lock.
+func (l Lease) AllowsSeveralLeaders() bool { return l.allowsSeveralLeaders }
 
 // ValidFor returns the remaining validity: the time during which no other process can hold the lock. It can be positive
 // even after the work was told to stop. The validity may end early if this process exits or its pod terminates.
