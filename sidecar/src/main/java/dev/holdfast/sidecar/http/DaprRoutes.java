@@ -21,8 +21,6 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
  * Implements Dapr's lock API on Mutex locks (docs.dapr.io, "Distributed lock API reference"). A Dapr store maps to a
@@ -34,8 +32,6 @@ final class DaprRoutes {
     static final String METADATA_PATH = "/v1.0/metadata";
     static final String HEALTH_PATH = "/v1.0/healthz/outbound";
 
-    private static final Logger log = LoggerFactory.getLogger("http");
-
     private static final int UNLOCK_SUCCESS = 0;
     private static final int UNLOCK_NOT_FOUND = 1;
     private static final int UNLOCK_BELONGS_TO_OTHERS = 2;
@@ -45,7 +41,6 @@ final class DaprRoutes {
     private final Map<String, Mutex> mutexesByStoreName;
     private final Set<String> shardedLockNames;
     private final Map<CallerDigest, KeyLease> leasesByKeyAndOwnerDigest = new ConcurrentHashMap<>();
-    private final Set<String> multiHolderLocksAlreadyWarnedAbout = ConcurrentHashMap.newKeySet();
 
     DaprRoutes(String podName, Locks locks) {
         this.podName = podName;
@@ -105,7 +100,15 @@ final class DaprRoutes {
     }
 
     private void onAcquired(Call call, KeyAndOwner wanted, KeyLease lease) {
-        warnOnceIfLockAllowsSeveralHolders(lease);
+        if (lease.slot().isPresent()) { // Dapr's API guarantees a single owner.
+            lease.releaseUnacknowledged();
+            call.reject(daprError(
+                    400,
+                    "ERR_LOCK_STORE_NOT_FOUND",
+                    "Dapr's lock API needs a lock with holders: 1, but \"" + lease.lock() + "\" allows several holders,"
+                            + " so several owners could hold a resource; use a separate lock as the store"));
+            return;
+        }
         boolean isHeld = lease.grantValidityUntilRenewalDeadline();
         if (isHeld) {
             indexLeaseByOwner(wanted.owner(), lease);
@@ -113,19 +116,6 @@ final class DaprRoutes {
             lease.releaseUnacknowledged();
         }
         call.respond(200, new JsonObject().put("success", isHeld)).onFailure(_ -> lease.releaseUnacknowledged());
-    }
-
-    /**
-     * Logs a warning, once per lock, if the lock allows several holders per key. Dapr's API guarantees a single owner,
-     * and its response cannot say which of the slots was acquired.
-     */
-    private void warnOnceIfLockAllowsSeveralHolders(KeyLease lease) {
-        if (lease.slot().isPresent() && multiHolderLocksAlreadyWarnedAbout.add(lease.lock())) {
-            log.atWarn()
-                    .addKeyValue("lock", lease.lock())
-                    .log("Dapr's lock API needs a lock with holders: 1, but this one lets several owners hold each"
-                            + " resource at once; use a separate lock as the store");
-        }
     }
 
     /**

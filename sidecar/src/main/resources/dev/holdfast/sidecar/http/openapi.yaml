@@ -855,7 +855,7 @@ paths:
         - If the holder's pod shuts down gracefully, nobody can acquire the key until its expiry, but for 24 hours at most. This works like a release with `keepFor`.
         - After a key has expired or its holder's sidecar has died, the next successful call waits for the lock's `lockDelay`, which is 0s by default.
         - All applications that name the lock share its keys. Dapr separates them by app id, so give each application its own lock.
-        - If the lock has `holders` above 1, that many owners can hold a key at once, and the sidecar logs one warning.
+        - The lock must have `holders: 1`. Otherwise the sidecar releases the key, and responds with 400.
         - The sidecar serves only HTTP, so it works with curl and Dapr's JavaScript SDK. Dapr's SDKs for Java and Go do not work, because they use gRPC for locks.
 
         As in Dapr, the fields may also be named `resource_id`, `lock_owner` and `expiry_in_seconds`, and the expiry may be `"60"` or `60.0`.
@@ -1108,7 +1108,7 @@ components:
         application/problem+json:
           schema: {$ref: "#/components/schemas/Problem"}
     DaprMistake:
-      description: A malformed request, or no such lock of mode Mutex.
+      description: A malformed request, no such lock of mode Mutex, or a lock with several holders.
       content:
         application/problem+json:
           schema: {$ref: "#/components/schemas/DaprProblem"}

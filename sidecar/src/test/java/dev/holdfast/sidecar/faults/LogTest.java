@@ -94,33 +94,6 @@ class LogTest {
     }
 
     @Test
-    void daprLockWithSeveralHoldersGetsOneWarning() throws Exception {
-        Files.writeString(
-                Files.createDirectories(directory.resolve("locks")).resolve("pairs.json"),
-                SidecarProcess.config("pairs", "Mutex", LEASE, set, set.nodes())
-                        .put("holders", 2)
-                        .encode());
-        try (SidecarProcess sidecar = sidecar(Map.of("HOLDFAST_LOG_FORMAT", "json"))) {
-            sidecar.await(PATIENCE, state -> state.getBoolean("held"));
-            int owner = 0;
-            for (String store : List.of("orders", "pairs", "pairs")) {
-                String body = "{\"resourceId\":\"a\",\"lockOwner\":\"" + owner++ + "\",\"expiryInSeconds\":1}";
-                await().atMost(PATIENCE)
-                        .until(() -> sidecar.send("POST", "/v1.0-alpha1/lock/" + store, body)
-                                .get()
-                                .body()
-                                .contains("\"success\":true"));
-            }
-            assertThat(sidecar.terminate()).isZero();
-
-            assertThat(lines(sidecar))
-                    .filteredOn(line -> line.getString("message").contains("needs a lock with holders: 1"))
-                    .extracting(line -> line.getString("level") + " " + line.getString("lock"))
-                    .containsExactly("WARN pairs");
-        }
-    }
-
-    @Test
     void everyLineHasTheDocumentedFields() throws Exception {
         Set<String> documented = Files.readString(REFERENCE)
                 .lines()

@@ -221,6 +221,20 @@ class DaprRoutesTest extends TwoPods {
         assertThat(unlock(pods.portOfA, "x", "me")).isEqualTo(1);
     }
 
+    /** The third attempt would find both slots held if a refused key were not released. */
+    @Test
+    void lockWithSeveralHoldersIsRefusedAndReleased() throws Exception {
+        for (String owner : List.of("a", "b", "c")) {
+            HttpResponse<String> response = pods.post(
+                    pods.portOfA,
+                    "/v1.0-alpha1/lock/shared",
+                    body("file", owner).put("expiryInSeconds", 60).encode());
+
+            assertError(response, "ERR_LOCK_STORE_NOT_FOUND");
+            assertThat(response.body()).contains("holders: 1");
+        }
+    }
+
     private static void assertError(HttpResponse<String> response, String code) {
         assertThat(response.statusCode()).as(response.body()).isEqualTo(400);
         JsonObject error = new JsonObject(response.body());
