@@ -9,7 +9,6 @@ import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicBoolean;
 import net.javacrumbs.shedlock.core.AbstractSimpleLock;
 import net.javacrumbs.shedlock.core.ExtensibleLockProvider;
 import net.javacrumbs.shedlock.core.LockConfiguration;
@@ -34,24 +33,30 @@ public final class HoldfastLockProvider implements ExtensibleLockProvider {
 
     private final Holdfast holdfast;
     private final String lockName;
-    private final AtomicBoolean hasWarnedOfMultipleHolders = new AtomicBoolean();
 
     /**
      * Creates a provider whose locks are keys of one DistributedLock.
      *
-     * @param lock the name of a DistributedLock of mode Mutex that is listed in this pod's annotation. If it allows
-     *     several holders, a task can run in that many pods at once, and the provider logs one warning.
+     * @param lock the name of a DistributedLock of mode Mutex that is listed in this pod's annotation. It must have
+     *     {@code holders: 1}.
      */
     public HoldfastLockProvider(Holdfast holdfast, String lock) {
         this.holdfast = holdfast;
         this.lockName = lock;
     }
 
+    /**
+     * Returns the lock, or empty if another pod holds it.
+     *
+     * @throws LockException if the sidecar is unavailable, the DistributedLock allows several holders, or
+     *     {@code lockAtLeastFor} exceeds 24 hours. The lock is not held then.
+     */
     @Override
     public Optional<SimpleLock> lock(LockConfiguration terms) {
+        requireSupportedLockAtLeastFor(terms);
         try {
             Optional<Lease> acquired = holdfast.tryAcquire(lockName, terms.getName());
-            acquired.ifPresent(this::warnIfMultipleHolders);
+            acquired.ifPresent(this::releaseAndFailIfSeveralHolders);
             return acquired.map(
                     lease -> new HeldTaskLock(ReacquiringKey.of(holdfast, lockName, terms.getName(), lease), terms));
         } catch (InterruptedException e) {
@@ -62,13 +67,19 @@ public final class HoldfastLockProvider implements ExtensibleLockProvider {
         }
     }
 
-    private void warnIfMultipleHolders(Lease lease) {
-        if (lease.allowsSeveralHolders() && !hasWarnedOfMultipleHolders.getAndSet(true)) {
-            LOG.log(
-                    Level.WARNING,
-                    "ShedLock needs a lock with holders: 1, but {0} allows several holders, so each task can run in"
-                            + " several pods; give the provider a separate lock",
-                    lockName);
+    private void releaseAndFailIfSeveralHolders(Lease lease) {
+        if (lease.allowsSeveralHolders()) {
+            lease.close();
+            throw new LockException(
+                    "ShedLock needs a lock with holders: 1, but " + lockName + " allows several holders,"
+                            + " so each task could run in several pods; give the provider a separate lock");
+        }
+    }
+
+    static void requireSupportedLockAtLeastFor(LockConfiguration terms) {
+        if (terms.getLockAtLeastFor().compareTo(MAX_TIME_LOCKED_AFTER_RELEASE) > 0) {
+            throw new LockException("cannot lock " + terms.getName() + " for a lockAtLeastFor of "
+                    + terms.getLockAtLeastFor() + "; use 24 hours at most, and schedule a rarer task with cron");
         }
     }
 
@@ -101,16 +112,7 @@ public final class HoldfastLockProvider implements ExtensibleLockProvider {
         @Override
         protected void doUnlock() {
             unlockedOrExtended.complete(null);
-            Duration remaining = lockConfiguration.getLockAtLeastFor().minus(heldDuration());
-            if (remaining.compareTo(MAX_TIME_LOCKED_AFTER_RELEASE) > 0) {
-                LOG.log(
-                        Level.WARNING,
-                        "{0} stays locked for 24 more hours, which is the limit, and not for its lockAtLeastFor of {1}",
-                        lockConfiguration.getName(),
-                        lockConfiguration.getLockAtLeastFor());
-            }
-            key.releaseAndKeepLockedFor(
-                    remaining.compareTo(MAX_TIME_LOCKED_AFTER_RELEASE) < 0 ? remaining : MAX_TIME_LOCKED_AFTER_RELEASE);
+            key.releaseAndKeepLockedFor(lockConfiguration.getLockAtLeastFor().minus(heldDuration()));
         }
 
         private Duration heldDuration() {
@@ -119,6 +121,7 @@ public final class HoldfastLockProvider implements ExtensibleLockProvider {
 
         @Override
         protected Optional<SimpleLock> doExtend(LockConfiguration config) {
+            requireSupportedLockAtLeastFor(config);
             // Compare the elapsed time too, because the expiry timer may fire late.
             boolean isExtended = key.awaitHeld(REACQUIRE_TIMEOUT_WHEN_EXTENDING)
                     && heldDuration().compareTo(lockConfiguration.getLockAtMostFor()) < 0

@@ -53,11 +53,12 @@ public final class MigratingLockProvider implements ExtensibleLockProvider {
     /**
      * Returns both locks as one, or empty if either is held elsewhere.
      *
-     * @throws LockException if the sidecar is unavailable. Exceptions of the previous provider pass through. In both cases,
-     *     neither lock stays held.
+     * @throws LockException as {@link HoldfastLockProvider#lock} does. Exceptions of the previous provider pass
+     *     through. In both cases, neither lock stays held.
      */
     @Override
     public Optional<SimpleLock> lock(LockConfiguration terms) {
+        HoldfastLockProvider.requireSupportedLockAtLeastFor(terms);
         Duration atMost = holdfastLockAtMostFor(terms);
         Optional<SimpleLock> provisional = holdfastProvider.lock(new LockConfiguration(
                 ClockProvider.now(),
@@ -147,6 +148,7 @@ public final class MigratingLockProvider implements ExtensibleLockProvider {
          */
         @Override
         protected Optional<SimpleLock> doExtend(LockConfiguration config) {
+            HoldfastLockProvider.requireSupportedLockAtLeastFor(config);
             Optional<SimpleLock> extendedPrevious =
                     lockOfPreviousProvider.extend(config.getLockAtMostFor(), config.getLockAtLeastFor());
             if (extendedPrevious.isEmpty()) {

@@ -1,18 +1,19 @@
 package dev.holdfast.shedlock;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.holdfast.client.Holdfast;
 import dev.holdfast.client.InMemoryLocks;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
-import java.util.logging.Logger;
 import net.javacrumbs.shedlock.core.ClockProvider;
 import net.javacrumbs.shedlock.core.LockConfiguration;
+import net.javacrumbs.shedlock.core.LockProvider;
 import net.javacrumbs.shedlock.core.SimpleLock;
+import net.javacrumbs.shedlock.support.LockException;
 import org.junit.jupiter.api.Test;
 
 class RunningTaskTest {
@@ -45,16 +46,20 @@ class RunningTaskTest {
     }
 
     @Test
-    void lockAtLeastForBeyondTheLimitGetsAWarning() {
-        Logger logger = Logger.getLogger(HoldfastLockProvider.class.getName());
-        List<String> warnings = new ArrayList<>();
-        logger.setFilter(entry -> !warnings.add(entry.getMessage()));
-        try {
-            one.lock(terms(Duration.ofDays(6))).orElseThrow().unlock();
-        } finally {
-            logger.setFilter(null);
+    void lockAtLeastForBeyondTheLimitIsRefusedAndChangesNothing() {
+        Duration tooLong = Duration.ofHours(25);
+        LockProvider table = new HoldfastLockProvider(new InMemoryLocks().pod(), "table")::lock;
+        for (LockProvider provider : List.of(one, new MigratingLockProvider(one, table))) {
+            assertThatThrownBy(() -> provider.lock(terms(tooLong)))
+                    .isInstanceOf(LockException.class)
+                    .hasMessageContaining("24 hours at most");
+
+            SimpleLock running = provider.lock(terms(Duration.ZERO)).orElseThrow();
+            assertThatThrownBy(() -> running.extend(tooLong, tooLong)).isInstanceOf(LockException.class);
+            running.unlock();
         }
 
-        assertThat(warnings).anyMatch(text -> text.contains("24 more hours"));
+        one.lock(terms(Duration.ofHours(24))).orElseThrow().unlock();
+        assertThat(other.lock(terms(Duration.ZERO))).isEmpty();
     }
 }
