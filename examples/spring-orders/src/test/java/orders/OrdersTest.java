@@ -103,12 +103,13 @@ class OrdersTest {
     }
 
     @Test
-    void leaderWritesTheReport(@Autowired LeaderStatus status, @Autowired Reports reports) throws Exception {
+    void leaderWritesTheReport(@Autowired LeaderStatus status, @Autowired Reports reports) {
         await().until(status::isLeader);
 
         reports.report();
 
         assertThat(numbers("SELECT total FROM report")).isEqualTo(numbers("SELECT count(*) FROM payment"));
+        assertThat(numbers("SELECT token FROM fence WHERE lock = 'reports'")).hasSize(1);
     }
 
     /** Pays 1 for each of these orders, and returns the status codes. */

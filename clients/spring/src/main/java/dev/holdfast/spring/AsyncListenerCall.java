@@ -40,9 +40,11 @@ final class AsyncListenerCall implements Runnable {
      * with the very work that the listener is meant to stop.
      */
     void runHereUnlessExecutorStartsIt() {
-        await(
-                runningOrCancellingThread,
-                submittedAtNanos + TimeUnit.MILLISECONDS.toNanos(MAX_WAIT_FOR_EXECUTOR_TO_START_MILLIS));
+        long deadlineNanos = submittedAtNanos + TimeUnit.MILLISECONDS.toNanos(MAX_WAIT_FOR_EXECUTOR_TO_START_MILLIS);
+        runningOrCancellingThread
+                .thenApply(any -> true)
+                .completeOnTimeout(false, deadlineNanos - System.nanoTime(), TimeUnit.NANOSECONDS)
+                .join();
         run();
     }
 
@@ -63,18 +65,8 @@ final class AsyncListenerCall implements Runnable {
                 && runningOrCancellingThread.join() == Thread.currentThread();
     }
 
-    /**
-     * Waits until the call has finished or been cancelled, or until the deadline.
-     *
-     * @param deadlineNanos a {@link System#nanoTime} value
-     */
-    void await(long deadlineNanos) {
-        await(doneFuture, deadlineNanos);
-    }
-
-    private static void await(CompletableFuture<?> future, long deadlineNanos) {
-        future.thenApply(any -> true)
-                .completeOnTimeout(false, deadlineNanos - System.nanoTime(), TimeUnit.NANOSECONDS)
-                .join();
+    /** Waits until the call has finished or been cancelled. Ignores interrupts. */
+    void await() {
+        doneFuture.join();
     }
 }

@@ -14,12 +14,14 @@ import org.springframework.aop.framework.Advised;
 import org.springframework.aop.framework.AopProxyUtils;
 import org.springframework.aop.support.AopUtils;
 import org.springframework.aop.support.DefaultPointcutAdvisor;
+import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.beans.factory.config.BeanPostProcessor;
 import org.springframework.context.ApplicationEvent;
 import org.springframework.context.ApplicationListener;
 import org.springframework.context.event.EventListener;
 import org.springframework.core.annotation.AnnotatedElementUtils;
 import org.springframework.core.annotation.AnnotationUtils;
+import org.springframework.integration.leader.event.AbstractLeaderEvent;
 import org.springframework.integration.leader.event.OnRevokedEvent;
 import org.springframework.scheduling.annotation.AsyncAnnotationAdvisor;
 import org.springframework.util.ReflectionUtils;
@@ -38,6 +40,8 @@ final class AsyncListenerTracker implements BeanPostProcessor {
      */
     @SuppressWarnings("ThreadLocalUsage") // Each application context tracks its calls separately.
     private final ThreadLocal<@Nullable List<AsyncListenerCall>> asyncCallsOfEventBeingPublished = new ThreadLocal<>();
+
+    private volatile @Nullable String unawaitedListenerMistake;
 
     /** Invokes a listener. If it is asynchronous, its call is added to {@code pending}. */
     void invokeAndCollectAsyncCalls(List<AsyncListenerCall> pending, Runnable listener) {
@@ -65,13 +69,36 @@ final class AsyncListenerTracker implements BeanPostProcessor {
         if (!isTracked && AnnotationUtils.isCandidateClass(type, EventListener.class)) {
             ReflectionUtils.doWithMethods(
                     type,
-                    method -> LOG.log(
-                            Level.WARNING,
-                            "the next leader does not wait for the result of {0}; make it void, and block until the work has stopped",
-                            method),
+                    this::reportUnawaitedResult,
                     method -> GuardedMethod.hasAsyncOrLazyResult(method) && listensForRevokedEvent(method));
         }
         return bean;
+    }
+
+    private void reportUnawaitedResult(Method method) {
+        String mistake = "the next leader does not wait for the result of " + GuardedMethod.qualifiedNameOf(method)
+                + "; make it void, and block until the work has stopped";
+        LOG.log(Level.WARNING, mistake);
+        // A listener of a broader type, such as Object, or with a condition, may have nothing to do with the leader's
+        // work.
+        EventListener listener = AnnotatedElementUtils.findMergedAnnotation(method, EventListener.class);
+        if (listener != null
+                && listener.condition().isEmpty()
+                && GuardedMethod.listenedEventTypes(method)
+                        .anyMatch(type -> type == OnRevokedEvent.class || type == AbstractLeaderEvent.class)) {
+            unawaitedListenerMistake = mistake;
+        }
+    }
+
+    /**
+     * Fails the startup if a hand-over would not wait for a listener. That applies only if Holdfast publishes the events,
+     * because the application may use another elector.
+     */
+    void rejectUnawaitedListeners(ObjectProvider<HoldfastLeaderInitiator> initiators) {
+        String mistake = unawaitedListenerMistake;
+        if (mistake != null && initiators.stream().findAny().isPresent()) {
+            throw new IllegalStateException(mistake);
+        }
     }
 
     private static boolean listensForRevokedEvent(Method method) {

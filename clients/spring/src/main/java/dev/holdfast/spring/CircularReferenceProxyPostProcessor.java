@@ -16,6 +16,8 @@ import org.springframework.beans.factory.config.SmartInstantiationAwareBeanPostP
 import org.springframework.beans.factory.support.AbstractBeanFactory;
 import org.springframework.core.Ordered;
 import org.springframework.core.annotation.AnnotatedElementUtils;
+import org.springframework.core.annotation.MergedAnnotations;
+import org.springframework.core.annotation.MergedAnnotations.SearchStrategy;
 import org.springframework.scheduling.annotation.Scheduled;
 import org.springframework.util.ReflectionUtils;
 
@@ -28,6 +30,9 @@ import org.springframework.util.ReflectionUtils;
 final class CircularReferenceProxyPostProcessor implements SmartInstantiationAwareBeanPostProcessor, Ordered {
 
     private static final Logger LOG = System.getLogger(CircularReferenceProxyPostProcessor.class.getName());
+
+    private static final String CYCLE_ADVICE =
+            "the bean is part of a circular reference; put @Lazy on an injection point of that cycle";
 
     private final ConfigurableListableBeanFactory beanFactory;
     private final Map<String, Object> earlyProxiesByBeanName = new ConcurrentHashMap<>();
@@ -61,11 +66,12 @@ final class CircularReferenceProxyPostProcessor implements SmartInstantiationAwa
             return bean;
         }
         if (!(beanFactory instanceof AbstractBeanFactory factory) || !canProxyAllScheduledAndListenerMethods(proxy)) {
+            rejectScheduledOrListenerGuards(AopUtils.getTargetClass(proxy));
             LOG.log(
                     Level.WARNING,
-                    "schedulers and listeners call the bean {0} without @LeaderOnly and @Locked, because it is part of a"
-                            + " circular reference; put @Lazy on an injection point of that cycle",
-                    name);
+                    "a framework that registers the bean {0} may call it without @LeaderOnly and @Locked, because {1}",
+                    name,
+                    CYCLE_ADVICE);
             return bean;
         }
         List<BeanPostProcessor> all = List.copyOf(factory.getBeanPostProcessors());
@@ -73,6 +79,21 @@ final class CircularReferenceProxyPostProcessor implements SmartInstantiationAwa
             later.postProcessAfterInitialization(proxy, name);
         }
         return null;
+    }
+
+    /**
+     * Fails if a guarded method would be registered on the raw bean. Handlers with a plain {@code MessageMapping} are
+     * exempt, because Spring looks their bean up by name.
+     */
+    private static void rejectScheduledOrListenerGuards(Class<?> type) {
+        for (Method method : GuardedMethod.findAnnotatedMethods(type)) {
+            if (isScheduledOrMessageListener(method)
+                    && !MergedAnnotations.from(method, SearchStrategy.TYPE_HIERARCHY)
+                            .isDirectlyPresent("org.springframework.messaging.handler.annotation.MessageMapping")) {
+                throw GuardedMethod.cannotGuardError(
+                        method, "Spring calls it without its proxy, because " + CYCLE_ADVICE);
+            }
+        }
     }
 
     /**

@@ -4,12 +4,9 @@ import dev.holdfast.client.Holdfast;
 import dev.holdfast.client.Lease;
 import java.lang.System.Logger;
 import java.lang.System.Logger.Level;
-import java.lang.reflect.Method;
 import java.time.Duration;
 import java.util.Optional;
-import java.util.Set;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.springframework.context.SmartLifecycle;
@@ -43,14 +40,12 @@ final class ElectionRunner implements SmartLifecycle {
     /** The {@link System#nanoTime} at which the current election was started. */
     private volatile long startedAtNanos;
 
-    private final Set<Method> methodsAlreadyReportedAsLongRunning = ConcurrentHashMap.newKeySet();
-
     /** Receives the start and the end of one leadership term. */
     interface TermListener {
 
         default void onGranted() {}
 
-        /** Called when the term ends. A graceful hand-over waits for this to return, up to the hand-over timeout. */
+        /** Called when the term ends. A graceful hand-over waits for this to return. */
         default void onRevoked() {}
 
         /**
@@ -93,18 +88,6 @@ final class ElectionRunner implements SmartLifecycle {
                         < holdfast.leader(lockName).leaseDuration().toNanos()
                 && Duration.ofNanos(System.nanoTime() - waitStartNanos).compareTo(run.period()) < 0) {
             Thread.sleep(10);
-        }
-    }
-
-    private void warnOfLongRun(Method method) {
-        if (methodsAlreadyReportedAsLongRunning.add(method)) {
-            LOG.log(
-                    Level.WARNING,
-                    "{0} has run for more than {1} s, and a hand-over of {2} waits no longer, so two pods could run it at"
-                            + " once; set spec.handOverTimeout of that lock above the longest run",
-                    GuardedMethod.qualifiedNameOf(method),
-                    Long.toString(holdfast.leader(lockName).handOverTimeout().toSeconds()),
-                    lockName);
         }
     }
 
@@ -202,7 +185,7 @@ final class ElectionRunner implements SmartLifecycle {
         if (electionThread != Thread.currentThread()) {
             throw new InterruptedException("the election was stopped");
         }
-        LeaderTerm newTerm = new LeaderTerm(lease, holdfast.leader(lockName), this::warnOfLongRun);
+        LeaderTerm newTerm = new LeaderTerm(lease, holdfast.leader(lockName));
         TermListener termListener = listenerFactory.apply(newTerm);
         listener = termListener;
         latestTerm = newTerm;

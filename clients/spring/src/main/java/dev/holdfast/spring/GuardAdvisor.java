@@ -84,14 +84,18 @@ final class GuardAdvisor extends StaticMethodMatcherPointcutAdvisor {
         Optional<LeaderTerm> term = elections.latestTerm(guardedMethod.lockName());
         if (term.filter(LeaderTerm::hasActiveRunOnCurrentThread).isPresent()) {
             // A call from within a @LeaderOnly method of the same lock runs even if the term has ended. Otherwise a
-            // hand-over could make the outer method skip a part of its work.
+            // hand-over could make the outer method skip a part of its work. The outer call has set the fence.
             return currentLease.proceedWithLease(invocation, term.get().lease);
         }
-        if (term.isEmpty() || !term.get().tryRegisterActiveRun(guardedMethod.method())) {
+        if (term.isEmpty() || !term.get().tryRegisterActiveRun()) {
             return null;
         }
+        GuardedCall call = new GuardedCall(invocation, /* refreshesJpaSessions= */ false);
         try {
-            return currentLease.proceedWithLease(invocation, term.get().lease);
+            call.runFenced(term.get().lease);
+            return null;
+        } catch (SQLException e) {
+            throw call.asDeclaredException(e);
         } finally {
             term.get().unregisterActiveRun();
         }
@@ -105,20 +109,14 @@ final class GuardAdvisor extends StaticMethodMatcherPointcutAdvisor {
         if (refreshesJpaSessions) {
             OpenJpaSessions.releaseConnectionsBeforeWaitingForKey(guardedMethod.method());
         }
-        LockedCall locked = new LockedCall(invocation, refreshesJpaSessions);
+        GuardedCall locked = new GuardedCall(invocation, refreshesJpaSessions);
         try {
             if (!holdfast.get().tryWithKey(guardedMethod.lockName(), key, guardedMethod.waitFor(), locked::runFenced)) {
                 throw new KeyHeldException("another caller has held " + guardedMethod.lockName() + '/' + key
                         + " for all of waitFor, " + guardedMethod.waitFor().toMillis() + " ms");
             }
         } catch (InterruptedException | SQLException e) {
-            if (locked.hasMethodStarted) {
-                throw e; // The method itself threw it, so it declares this exception.
-            }
-            if (e instanceof InterruptedException) {
-                Thread.currentThread().interrupt();
-            }
-            throw new IllegalStateException(guardedMethod.method().getName() + " has not run: " + e, e);
+            throw locked.asDeclaredException(e);
         } finally {
             if (refreshesJpaSessions) {
                 OpenJpaSessions.clearRefreshPending();
@@ -127,15 +125,15 @@ final class GuardAdvisor extends StaticMethodMatcherPointcutAdvisor {
         return locked.result;
     }
 
-    /** One invocation of a {@link Locked} method, which runs once the key is held. */
-    private final class LockedCall {
+    /** One invocation of a {@link Locked} or {@link LeaderOnly} method, which runs once its lease is held. */
+    private final class GuardedCall {
 
         private final MethodInvocation invocation;
         private final boolean refreshesJpaSessions;
         private boolean hasMethodStarted;
         private @Nullable Object result;
 
-        LockedCall(MethodInvocation invocation, boolean refreshesJpaSessions) {
+        GuardedCall(MethodInvocation invocation, boolean refreshesJpaSessions) {
             this.invocation = invocation;
             this.refreshesJpaSessions = refreshesJpaSessions;
         }
@@ -146,6 +144,17 @@ final class GuardAdvisor extends StaticMethodMatcherPointcutAdvisor {
             } else {
                 invokeMethod(lease);
             }
+        }
+
+        /** Returns what to throw for a checked exception, which the method declares only if it has thrown it. */
+        Exception asDeclaredException(Exception e) {
+            if (hasMethodStarted) {
+                return e;
+            }
+            if (e instanceof InterruptedException) {
+                Thread.currentThread().interrupt();
+            }
+            return new IllegalStateException(invocation.getMethod().getName() + " has not run: " + e, e);
         }
 
         private void invokeMethod(Lease lease) throws Exception {

@@ -9,6 +9,7 @@ import java.util.Optional;
 import net.javacrumbs.shedlock.core.LockProvider;
 import org.jspecify.annotations.Nullable;
 import org.springframework.beans.factory.ObjectProvider;
+import org.springframework.beans.factory.SmartInitializingSingleton;
 import org.springframework.beans.factory.annotation.Autowired;
 import org.springframework.boot.autoconfigure.AutoConfiguration;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
@@ -100,6 +101,12 @@ public class HoldfastAutoConfiguration {
         @Bean
         static AsyncListenerTracker holdfastAsyncListeners() {
             return new AsyncListenerTracker();
+        }
+
+        @Bean
+        SmartInitializingSingleton holdfastListenerCheck(
+                AsyncListenerTracker tracker, ObjectProvider<HoldfastLeaderInitiator> initiators) {
+            return () -> tracker.rejectUnawaitedListeners(initiators);
         }
     }
 

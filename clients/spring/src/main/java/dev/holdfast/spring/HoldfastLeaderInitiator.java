@@ -10,8 +10,8 @@ import org.springframework.integration.leader.event.OnRevokedEvent;
 
 /**
  * Publishes Spring Integration's {@link OnGrantedEvent} when this pod becomes the leader, and {@link OnRevokedEvent}
- * when it has to stop leading. The next pod takes over once the listeners of {@link OnRevokedEvent} have returned, or
- * after the lock's {@code handOverTimeout}.
+ * when it has to stop leading. The next pod takes over once the listeners of {@link OnRevokedEvent} have returned. If
+ * a listener still runs when the lease expires, the process exits.
  *
  * <p>The election blocks while its listeners run, so they must start long-running work on another thread. Thread-safe.
  */
@@ -31,7 +31,6 @@ public final class HoldfastLeaderInitiator implements SmartLifecycle {
         electionRunner = new ElectionRunner(holdfast, lock, term -> {
             Leadership leadership = new Leadership(lock, term);
             return new TermEventPublisher(
-                    term,
                     events,
                     new OnGrantedEvent(this, leadership, lock),
                     () -> new OnRevokedEvent(this, leadership, lock));

@@ -51,14 +51,13 @@ public final class HoldfastLockRegistry implements ExpirableLockRegistry, Renewa
     private final String lockName;
     private final Map<String, KeyLock> locksByKey = new ConcurrentHashMap<>();
     private final AtomicBoolean hasWarnedOfTtl = new AtomicBoolean();
-    private final AtomicBoolean hasWarnedOfMultipleHolders = new AtomicBoolean();
     private volatile long lastEvictionScanAtNanos = System.nanoTime();
 
     /**
      * Creates a registry whose locks are keys of one DistributedLock.
      *
      * @param lock the name of a DistributedLock of mode Mutex that is listed in this pod's annotation. If it allows
-     *     several holders, that many processes can hold each lock at once, and the registry logs one warning.
+     *     several holders, {@code lock} and {@code tryLock} throw {@link IllegalStateException}, and hold nothing.
      */
     public HoldfastLockRegistry(Holdfast holdfast, String lock) {
         this.holdfast = holdfast;
@@ -114,13 +113,12 @@ public final class HoldfastLockRegistry implements ExpirableLockRegistry, Renewa
         }
     }
 
-    private void warnIfMultipleHolders(Lease lease) {
-        if (lease.allowsSeveralHolders() && !hasWarnedOfMultipleHolders.getAndSet(true)) {
-            LOG.log(
-                    Level.WARNING,
-                    "a LockRegistry needs a lock with holders: 1, but {0} allows several holders, so several pods can"
-                            + " hold each key at once; give the registry a separate lock",
-                    lockName);
+    private void releaseAndFailIfSeveralHolders(Lease lease) {
+        if (lease.allowsSeveralHolders()) {
+            lease.close();
+            throw new IllegalStateException(
+                    "a LockRegistry needs a lock with holders: 1, but " + lockName
+                            + " allows several holders, so several pods could hold each key; give the registry a separate lock");
         }
     }
 
@@ -227,7 +225,7 @@ public final class HoldfastLockRegistry implements ExpirableLockRegistry, Renewa
             }
             Optional<Lease> acquired = holdfast.tryAcquire(lockName, key, Duration.ofNanos(waitNanos));
             acquired.ifPresent(held -> {
-                warnIfMultipleHolders(held);
+                releaseAndFailIfSeveralHolders(held);
                 lease = held;
                 Thread owner = Thread.currentThread();
                 held.lost().thenRun(() -> interruptOwnerThread(held, owner));

@@ -6,12 +6,14 @@ import java.lang.System.Logger.Level;
 import java.util.List;
 import java.util.stream.Stream;
 import org.springframework.beans.factory.SmartInitializingSingleton;
+import org.springframework.boot.cloud.CloudPlatform;
 import org.springframework.context.ApplicationContext;
 import org.springframework.util.ClassUtils;
 
 /**
  * Warns at startup about {@code holdfast.*} properties that have no effect, because they are unknown or their beans
  * were not created. Otherwise the pod could hold its lock while the application waits for an event that never comes.
+ * In Kubernetes, it fails the startup if a property names a lock and the pod has no sidecar.
  */
 final class IgnoredPropertyWarnings implements SmartInitializingSingleton {
 
@@ -53,11 +55,13 @@ final class IgnoredPropertyWarnings implements SmartInitializingSingleton {
         }
         Holdfast holdfast = applicationContext.getBeanProvider(Holdfast.class).getIfUnique();
         if (!StarterProperties.isStarterEnabled(applicationContext.getEnvironment(), holdfast)) {
-            LOG.log(
-                    Level.WARNING,
-                    "the starter ignores {0}, because HOLDFAST_URL is not set; label the pod with holdfast.dev/inject, or"
-                            + " set holdfast.url=false if this process is not to lead or lock",
-                    named);
+            String advice =
+                    "HOLDFAST_URL is not set; label the pod with holdfast.dev/inject, or set holdfast.url=false if"
+                            + " this process is not to lead or lock";
+            if (CloudPlatform.KUBERNETES.isActive(applicationContext.getEnvironment())) {
+                throw new IllegalStateException("the starter cannot use " + named + ", because " + advice);
+            }
+            LOG.log(Level.WARNING, "the starter ignores {0}, because {1}", named, advice);
             return;
         }
         // An unused property causes a warning and not an error, because the application may read these properties

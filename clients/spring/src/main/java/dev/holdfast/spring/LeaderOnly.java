@@ -11,9 +11,13 @@ import java.lang.annotation.Target;
  * the method, which must therefore be void. The one exception is the first run of a fixed-rate, fixed-delay or one-time
  * task, which waits up to one lease duration for the first election.
  *
- * <p>A hand-over waits for calls in progress, up to the lock's {@code handOverTimeout}, 30 seconds by default. If the
- * lock is lost, their threads are interrupted. {@link CurrentLease} provides the fencing token. Startup fails if
- * Spring's proxy cannot intercept the method.
+ * <p>A hand-over waits for calls in progress, unless the lock sets {@code handOverTimeout}. If the lock is lost, their
+ * threads are interrupted, and the process exits if a call outlives the lease. Every {@code FencedDataSource} bean checks
+ * the fencing token, which is also available from {@link CurrentLease}. A call throws {@link IllegalStateException} if
+ * the database does not accept the token.
+ *
+ * <p>Startup fails if Spring's proxy cannot intercept the method, or if a standby would lose work by skipping it, as
+ * with a message listener or a web handler.
  */
 @Documented
 @Retention(RetentionPolicy.RUNTIME)

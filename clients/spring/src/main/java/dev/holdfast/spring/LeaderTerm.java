@@ -2,15 +2,10 @@ package dev.holdfast.spring;
 
 import dev.holdfast.client.Leader;
 import dev.holdfast.client.Lease;
-import java.lang.reflect.Method;
 import java.time.Duration;
-import java.util.HashMap;
 import java.util.HashSet;
-import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CountDownLatch;
-import java.util.concurrent.TimeUnit;
-import java.util.function.Consumer;
 
 /**
  * One leadership term of this process, which tracks the {@link LeaderOnly} calls that are running in it. Thread-safe.
@@ -28,32 +23,14 @@ final class LeaderTerm {
 
     final Lease lease;
     private final Leader leader;
-    private final Consumer<Method> onRunExceedingHandOverTimeout;
     private final CountDownLatch termEndedLatch = new CountDownLatch(1);
-    private final Map<Thread, ActiveRun> runsByThread = new HashMap<>();
+    private final Set<Thread> threadsInRuns = new HashSet<>();
     private final Set<Thread> threadsInterruptedAtTermEnd = new HashSet<>();
     private long lastRunStartNanos = System.nanoTime() - MIN_TIME_TO_KEEP_LEADING_AFTER_RUN_STARTS.toNanos();
 
-    /**
-     * One running call of a {@link LeaderOnly} method.
-     *
-     * @param startNanos the {@link System#nanoTime} at which the call started
-     */
-    private record ActiveRun(Method method, long startNanos) {}
-
-    /**
-     * Creates a term for a newly acquired lease.
-     *
-     * @param onRunExceedingHandOverTimeout called repeatedly for each method that has been running longer than the hand-over timeout
-     */
-    LeaderTerm(Lease lease, Leader leader, Consumer<Method> onRunExceedingHandOverTimeout) {
+    LeaderTerm(Lease lease, Leader leader) {
         this.lease = lease;
         this.leader = leader;
-        this.onRunExceedingHandOverTimeout = onRunExceedingHandOverTimeout;
-    }
-
-    Duration handOverTimeout() {
-        return leader.handOverTimeout();
     }
 
     boolean isLeader() {
@@ -69,42 +46,32 @@ final class LeaderTerm {
     }
 
     void awaitEnd() throws InterruptedException {
-        while (!termEndedLatch.await(1, TimeUnit.SECONDS)) {
-            reportLongRuns();
-        }
-    }
-
-    private synchronized void reportLongRuns() {
-        runsByThread.values().stream()
-                .filter(run -> exceedsHandOverTimeout(run.startNanos()))
-                .map(ActiveRun::method)
-                .forEach(onRunExceedingHandOverTimeout);
+        termEndedLatch.await();
     }
 
     private boolean exceedsHandOverTimeout(long startNanos) {
-        return System.nanoTime() - startNanos > handOverTimeout().toNanos();
+        return System.nanoTime() - startNanos > leader.handOverTimeout().toNanos();
     }
 
     /**
      * Registers a {@link LeaderOnly} call on the calling thread if the term is active. If this returns true, the caller
      * must call {@link #unregisterActiveRun}.
      */
-    synchronized boolean tryRegisterActiveRun(Method method) {
+    synchronized boolean tryRegisterActiveRun() {
         if (!isLeader()) {
             return false;
         }
         lastRunStartNanos = System.nanoTime();
-        runsByThread.put(Thread.currentThread(), new ActiveRun(method, lastRunStartNanos));
+        threadsInRuns.add(Thread.currentThread());
         return true;
     }
 
     synchronized boolean hasActiveRunOnCurrentThread() {
-        return runsByThread.containsKey(Thread.currentThread());
+        return threadsInRuns.contains(Thread.currentThread());
     }
 
     synchronized void unregisterActiveRun() {
-        reportLongRuns();
-        runsByThread.remove(Thread.currentThread());
+        threadsInRuns.remove(Thread.currentThread());
         if (threadsInterruptedAtTermEnd.remove(Thread.currentThread())) {
             Thread.interrupted(); // Clears an interrupt that the run did not notice.
         }
@@ -118,13 +85,11 @@ final class LeaderTerm {
     synchronized void endAndAwaitRuns() {
         markEnded();
         long startNanos = System.nanoTime();
-        while (!runsByThread.isEmpty()
+        while (!threadsInRuns.isEmpty()
                 || System.nanoTime() - lastRunStartNanos < MIN_TIME_TO_KEEP_LEADING_AFTER_RUN_STARTS.toNanos()) {
             boolean isLeaseStillValid = lease.isHeld() || lease.isHandingOver();
             if (!isLeaseStillValid || exceedsHandOverTimeout(startNanos)) {
-                runsByThread.keySet().stream()
-                        .filter(threadsInterruptedAtTermEnd::add)
-                        .forEach(Thread::interrupt);
+                threadsInRuns.stream().filter(threadsInterruptedAtTermEnd::add).forEach(Thread::interrupt);
             }
             try {
                 wait(ACTIVE_RUNS_CHECK_INTERVAL_MILLIS);

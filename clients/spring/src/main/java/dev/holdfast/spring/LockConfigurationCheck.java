@@ -15,7 +15,8 @@ import org.springframework.core.env.Environment;
 
 /**
  * Verifies that the sidecar has each lock that the application's annotations and properties name, in the right mode.
- * Runs at startup and for the health indicator. Thread-safe.
+ * Runs at startup and for the health indicator. A wrong mode fails the startup. A missing lock does not, because another
+ * workload with the same image may do that work. Thread-safe.
  */
 final class LockConfigurationCheck implements SmartInitializingSingleton {
 
@@ -122,11 +123,25 @@ final class LockConfigurationCheck implements SmartInitializingSingleton {
         }
         holdfastProvider.ifUnique(holdfast -> {
             if (!holdfast.isInMemory()) {
+                rejectWrongModes(holdfast);
                 Thread thread = new Thread(() -> warnOfConfigurationErrors(holdfast), "holdfast-check");
                 thread.setDaemon(true);
                 thread.start();
             }
         });
+    }
+
+    private void rejectWrongModes(Holdfast holdfast) {
+        try {
+            Map<String, String> states = holdfast.states();
+            findConfigurationErrors(states).forEach((lock, error) -> {
+                if (states.containsKey(lock)) {
+                    throw new IllegalStateException(lock + " cannot be used: " + error);
+                }
+            });
+        } catch (HoldfastException e) {
+            LOG.log(Level.DEBUG, "the sidecar may still be starting", e);
+        }
     }
 
     private void warnOfConfigurationErrors(Holdfast holdfast) {

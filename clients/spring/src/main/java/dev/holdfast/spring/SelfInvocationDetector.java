@@ -30,6 +30,7 @@ import org.springframework.util.ReflectionUtils;
 final class SelfInvocationDetector extends ClassVisitor {
 
     private final String scannedClassInternalName;
+    private final boolean isRunnable;
     private final Map<String, GuardedMethod> guardedMethodsBySignature;
 
     /**
@@ -40,11 +41,13 @@ final class SelfInvocationDetector extends ClassVisitor {
     private SelfInvocationDetector(Class<?> type, Map<String, GuardedMethod> guardedMethodsBySignature) {
         super(SpringAsmInfo.ASM_VERSION);
         this.scannedClassInternalName = Type.getInternalName(type);
+        this.isRunnable = Runnable.class.isAssignableFrom(type);
         this.guardedMethodsBySignature = guardedMethodsBySignature;
     }
 
     /**
-     * Checks that neither the bean's class nor a supertype calls one of the guarded methods on {@code this}.
+     * Checks that neither the bean's class nor a supertype calls one of the guarded methods on {@code this}, or makes a
+     * scheduler do so.
      *
      * @param isExempt selects the supertypes whose self-invocations do go through the proxy
      * @throws IllegalStateException for the first self-invocation found
@@ -81,9 +84,12 @@ final class SelfInvocationDetector extends ClassVisitor {
     @Override
     public @Nullable MethodVisitor visitMethod(
             int access, String name, String descriptor, @Nullable String signature, String @Nullable [] exceptions) {
-        return (access & (Opcodes.ACC_BRIDGE | Opcodes.ACC_STATIC)) == 0
-                ? new CallerMethodVisitor(name, descriptor)
-                : null;
+        if ((access & (Opcodes.ACC_BRIDGE | Opcodes.ACC_STATIC)) != 0) {
+            return null;
+        }
+        MethodVisitor calls = new CallerMethodVisitor(name, descriptor);
+        GuardedMethod run = guardedMethodsBySignature.get("run()V");
+        return run == null || !isRunnable ? calls : new SelfSchedulingDetector(run.method(), name, descriptor, calls);
     }
 
     /**

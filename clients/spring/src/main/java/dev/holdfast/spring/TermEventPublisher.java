@@ -43,7 +43,6 @@ final class TermEventPublisher implements ElectionRunner.TermListener {
     private static final Method GET_TASK_EXECUTOR_METHOD =
             findAccessibleMethod(SimpleApplicationEventMulticaster.class, "getTaskExecutor");
 
-    private final LeaderTerm term;
     private final ApplicationEventPublisher publisher;
     private final ApplicationEvent grantedEvent;
     private final Supplier<ApplicationEvent> revokedEventFactory;
@@ -51,11 +50,7 @@ final class TermEventPublisher implements ElectionRunner.TermListener {
     private final List<AsyncListenerCall> asyncRevokedListenerCalls = new CopyOnWriteArrayList<>();
 
     TermEventPublisher(
-            LeaderTerm term,
-            ApplicationEventPublisher publisher,
-            ApplicationEvent granted,
-            Supplier<ApplicationEvent> revoked) {
-        this.term = term;
+            ApplicationEventPublisher publisher, ApplicationEvent granted, Supplier<ApplicationEvent> revoked) {
         this.publisher = publisher;
         this.grantedEvent = granted;
         this.revokedEventFactory = revoked;
@@ -73,28 +68,31 @@ final class TermEventPublisher implements ElectionRunner.TermListener {
         publish(publisher, grantedEvent, asyncGrantedListenerCalls, Runnable::run);
     }
 
+    /**
+     * Publishes the revoked event, and waits for all listeners without a limit. The term's work runs until then, so the
+     * client exits the process if a listener outlives the lease.
+     */
     @Override
     public void onRevoked() {
-        long deadlineNanos = System.nanoTime() + term.handOverTimeout().toNanos();
         asyncGrantedListenerCalls.forEach(AsyncListenerCall::cancel);
         boolean isGrantedListenerRunning = !asyncGrantedListenerCalls.stream().allMatch(AsyncListenerCall::isDone);
-        publishRevokedAndWait(deadlineNanos);
+        publishRevokedAndWait();
         // A listener of OnGrantedEvent that is still running may start its work after OnRevokedEvent was handled. So
         // wait for that listener, and publish OnRevokedEvent again.
         if (isGrantedListenerRunning) {
-            asyncGrantedListenerCalls.forEach(call -> call.await(deadlineNanos));
-            publishRevokedAndWait(deadlineNanos);
+            asyncGrantedListenerCalls.forEach(AsyncListenerCall::await);
+            publishRevokedAndWait();
         }
     }
 
-    private void publishRevokedAndWait(long deadlineNanos) {
+    private void publishRevokedAndWait() {
         publish(publisher, revokedEventFactory.get(), asyncRevokedListenerCalls, TermEventPublisher::runAndLogFailure);
         for (int i = 0;
                 i < asyncRevokedListenerCalls.size();
                 i++) { // Indexed, because a running call may append another.
             AsyncListenerCall call = asyncRevokedListenerCalls.get(i);
             runAndLogFailure(call::runHereUnlessExecutorStartsIt);
-            call.await(deadlineNanos);
+            call.await();
         }
     }
 

@@ -83,7 +83,7 @@ class AotTest {
         return CommandLine.java(
                         "-XX:TieredStopAtLevel=1", "-cp", folder.resolve("classes") + File.pathSeparator + LIBRARIES)
                 .with(arguments)
-                .unsetEnvMatching("HOLDFAST_URL")
+                .unsetEnvMatching("HOLDFAST_URL|KUBERNETES_.*")
                 .env(environment)
                 .timeout(Duration.ofSeconds(60))
                 .run()

@@ -55,7 +55,7 @@ class HoldfastAutoConfigurationTest {
     }
 
     @Test
-    void lockWithoutAnAddressGetsAWarningAlsoBesideAnOwnClient() {
+    void lockWithoutAnAddressOutsideKubernetesGetsAWarningAlsoBesideAnOwnClient() {
         ApplicationContextRunner wrong = application.withPropertyValues("holdfast.leader=reports");
         for (ApplicationContextRunner each : List.of(wrong, wrong.withBean(Holdfast.class, Holdfast::connect))) {
             try (Warnings warnings = new Warnings()) {
@@ -64,6 +64,20 @@ class HoldfastAutoConfigurationTest {
 
                 assertThat(warnings.texts).singleElement().asString().contains("holdfast.leader", "HOLDFAST_URL");
             }
+        }
+    }
+
+    @Test
+    void lockWithoutAnAddressStopsTheStartInKubernetesUnlessNoSidecarIsNeeded() {
+        ApplicationContextRunner inPod = application.withPropertyValues("spring.main.cloud-platform=kubernetes");
+        ApplicationContextRunner named = inPod.withPropertyValues("holdfast.leader=reports");
+
+        named.run(context -> assertThat(context)
+                .getFailure()
+                .hasMessageContainingAll("holdfast.leader", "holdfast.dev/inject", "holdfast.url=false"));
+        for (ApplicationContextRunner right :
+                List.of(inPod, named.withPropertyValues("holdfast.url=false"), named.withBean(InMemoryLocks.class))) {
+            right.run(context -> assertThat(context).hasNotFailed());
         }
     }
 
@@ -151,7 +165,7 @@ class HoldfastAutoConfigurationTest {
                                 .containsEntry("orders", "Serving")
                                 .containsKey("reports");
 
-                        assertWrongLocksAreReported(sidecar);
+                        assertMissingLockIsReported(sidecar);
 
                         sidecar.kill();
                         assertThat(indicator.health().getStatus()).isEqualTo(Status.DOWN);
@@ -159,19 +173,15 @@ class HoldfastAutoConfigurationTest {
         }
     }
 
-    private void assertWrongLocksAreReported(SidecarProcess sidecar) {
+    private void assertMissingLockIsReported(SidecarProcess sidecar) {
         try (Warnings warnings = new Warnings()) {
             application
-                    .withPropertyValues(
-                            "holdfast.url=" + sidecar.baseUrl(), "holdfast.lock=order", "holdfast.shedlock=reports")
+                    .withPropertyValues("holdfast.url=" + sidecar.baseUrl(), "holdfast.lock=order")
                     .run(context -> {
                         Health health = context.getBean(HealthIndicator.class).health();
                         assertThat(health.getStatus()).isEqualTo(Status.DOWN);
                         assertThat(health.getDetails().get("order")).asString().contains("[orders, reports]");
-                        assertThat(health.getDetails().get("reports"))
-                                .asString()
-                                .contains("mode Mutex");
-                        await().until(() -> warnings.texts.size() == 2);
+                        await().until(() -> warnings.texts.stream().anyMatch(text -> text.startsWith("order cannot")));
                     });
         }
     }

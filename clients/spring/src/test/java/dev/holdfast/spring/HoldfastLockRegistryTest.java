@@ -79,7 +79,7 @@ class HoldfastLockRegistryTest {
 
     /** This needs a real sidecar, because each of the in-memory locks has one holder. */
     @Test
-    void warnsOnceOfALockWithSeveralHolders(@TempDir Path folder) throws Exception {
+    void lockWithSeveralHoldersIsReleasedAndRefused(@TempDir Path folder) throws Exception {
         Duration lease = Duration.ofSeconds(10);
         try (RedisCluster cluster = new RedisCluster(3, lease)) {
             NodeSet set = cluster.set();
@@ -91,24 +91,18 @@ class HoldfastLockRegistryTest {
             Map<String, String> environment = Map.of("HOLDFAST_CONFIG", folder.toString());
             try (SidecarProcess sidecar =
                             new SidecarProcess("a", "reports", lease, set, set.nodes(), environment, List.of());
-                    Holdfast holdfast = Holdfast.connect(URI.create(sidecar.baseUrl()));
-                    Warnings warnings = new Warnings()) {
-                lockAndUnlock(new HoldfastLockRegistry(holdfast, "orders"));
-                assertThat(warnings.texts).isEmpty();
+                    Holdfast holdfast = Holdfast.connect(URI.create(sidecar.baseUrl()))) {
+                Lock lock = new HoldfastLockRegistry(holdfast, "pairs").obtain("report");
 
-                HoldfastLockRegistry registry = new HoldfastLockRegistry(holdfast, "pairs");
-                for (int call = 0; call < 3; call++) {
-                    lockAndUnlock(registry);
-                    assertThat(warnings.texts).singleElement().asString().contains("holders: 1", "pairs");
+                assertThatThrownBy(lock::lock).hasMessageContainingAll("holders: 1", "pairs");
+                assertThatThrownBy(lock::tryLock).hasMessageContaining("holders: 1");
+
+                assertThatThrownBy(lock::unlock).isInstanceOf(IllegalMonitorStateException.class);
+                for (int slot = 0; slot < 2; slot++) {
+                    assertThat(holdfast.tryAcquire("pairs", "report")).isPresent();
                 }
             }
         }
-    }
-
-    private static void lockAndUnlock(HoldfastLockRegistry registry) {
-        Lock lock = registry.obtain("report");
-        lock.lock();
-        lock.unlock();
     }
 
     @Test

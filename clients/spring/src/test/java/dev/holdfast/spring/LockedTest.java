@@ -2,6 +2,7 @@ package dev.holdfast.spring;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
 
 import com.zaxxer.hikari.HikariDataSource;
 import dev.holdfast.client.Holdfast;
@@ -90,6 +91,18 @@ class LockedTest {
         @Transactional(propagation = Propagation.REQUIRES_NEW)
         public void addAfterCommit(Long id) {
             entities.find(Account.class, id).balance++;
+        }
+
+        @LeaderOnly("reports")
+        @Transactional
+        public void addAsLeader(Step beforeCommit) throws Exception {
+            entities.find(Account.class, 1L).balance++;
+            beforeCommit.run();
+        }
+
+        @LeaderOnly("reports")
+        public void lead(Step step) throws Exception {
+            step.run();
         }
 
         @Locked(lock = "orders", key = "1")
@@ -207,6 +220,34 @@ class LockedTest {
                 .hasRootCauseInstanceOf(StaleTokenException.class);
 
         assertThat(balance(2)).isZero();
+    }
+
+    @Test
+    void newerLeaderRollsTheTransactionBackAndKeepsTheNextRunFromStarting() throws Exception {
+        await().until(context.getBean(LeaderStatus.class)::isLeader);
+        accounts().addAsLeader(() -> {});
+        Step overtake = () -> sql.update("UPDATE fence SET token = token + 1 WHERE lock = 'reports'");
+
+        assertThatThrownBy(() -> accounts().addAsLeader(overtake)).hasRootCauseInstanceOf(StaleTokenException.class);
+        assertThatThrownBy(() -> accounts().addAsLeader(() -> {}))
+                .hasMessageContaining("addAsLeader has not run")
+                .hasCauseInstanceOf(StaleTokenException.class);
+
+        assertThat(balance(1)).isOne();
+    }
+
+    @Test
+    void leaderMayStillFenceItselfAndLockAKey() throws Exception {
+        await().until(context.getBean(LeaderStatus.class)::isLeader);
+        FencedDataSource database = context.getBean(DataSource.class).unwrap(FencedDataSource.class);
+
+        accounts().lead(() -> {
+            database.run(
+                    context.getBean(CurrentLease.class).get(), () -> accounts().addAsLeader(() -> {}));
+            accounts().add(1, () -> {});
+        });
+
+        assertThat(balance(1)).isEqualTo(2);
     }
 
     @Test

@@ -62,7 +62,7 @@ class ReportedSettingsTest {
     }
 
     @ParameterizedTest
-    @CsvSource({"Starting, UP", "Stopping, UP", "Following, UP", "Serving, DOWN", "NoQuorum, DOWN"})
+    @CsvSource({"Starting, UP", "Stopping, UP", "Following, UP", "NoQuorum, DOWN"})
     void healthIsUpWhileALockStartsOrStops(String name, String health) {
         application("\"held\": false, \"state\": \"" + name + '"')
                 .withPropertyValues("holdfast.leader=reports")
@@ -72,21 +72,33 @@ class ReportedSettingsTest {
     }
 
     @Test
-    void longRunGetsOneWarningWhileItRunsAndAnInterruptAfterTheTimeout() {
-        try (Warnings warnings = new Warnings()) {
-            application(LEADING).withBean(Reports.class).run(context -> {
-                await().until(context.getBean(LeaderStatus.class)::isLeader);
+    void lockOfTheWrongModeStopsTheStart() {
+        application("\"held\": false, \"state\": \"Serving\"")
+                .withBean(Reports.class)
+                .run(context -> assertThat(context).getFailure().hasMessageContaining("name a lock of mode Leader"));
+    }
 
-                assertThatThrownBy(() -> context.getBean(Reports.class).write(() -> {
-                            await().until(() -> !warnings.texts.isEmpty());
-                            state = LEADING + ", \"handingOver\": true";
-                            Thread.sleep(Duration.ofSeconds(20));
-                        }))
-                        .isInstanceOf(InterruptedException.class);
-            });
+    @Test
+    void sidecarThatDoesNotRespondYetDoesNotStopTheStart() {
+        ApplicationContextRunner application = application(LEADING).withPropertyValues("holdfast.lock=reports");
+        application.run(context -> assertThat(context).getFailure().hasMessageContaining("name a lock of mode Mutex"));
 
-            assertThat(warnings.texts).singleElement().asString().contains("write", "1 s", "spec.handOverTimeout");
-        }
+        sidecar.removeContext("/");
+
+        application.run(context -> assertThat(context).hasNotFailed());
+    }
+
+    @Test
+    void runIsInterruptedAfterTheHandOverTimeout() {
+        application(LEADING).withBean(Reports.class).run(context -> {
+            await().until(context.getBean(LeaderStatus.class)::isLeader);
+
+            assertThatThrownBy(() -> context.getBean(Reports.class).write(() -> {
+                        state = LEADING + ", \"handingOver\": true";
+                        Thread.sleep(Duration.ofSeconds(20));
+                    }))
+                    .isInstanceOf(InterruptedException.class);
+        });
     }
 
     @EnableScheduling

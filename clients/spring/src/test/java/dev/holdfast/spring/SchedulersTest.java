@@ -163,8 +163,26 @@ class SchedulersTest {
         void send() {}
     }
 
+    static class HiddenAndScheduled extends Hidden {
+        @Override
+        @Scheduled(fixedDelay = 20)
+        @LeaderOnly
+        void send() {}
+    }
+
     @Test
-    void cycleThatAProxyCannotServeStillStartsWithAWarning() {
+    void cycleThatLeavesAScheduledMethodUnguardedStopsTheStart() {
+        application
+                .withAllowCircularReferences(true)
+                .withBean(HiddenAndScheduled.class)
+                .run(context -> assertThat(context)
+                        .getFailure()
+                        .rootCause()
+                        .hasMessageContainingAll("HiddenAndScheduled.send", "circular reference", "@Lazy"));
+    }
+
+    @Test
+    void cycleWhoseGuardedMethodIsNotScheduledStartsWithAWarning() {
         application
                 .withAllowCircularReferences(true)
                 .withBean(Hidden.class)
@@ -216,15 +234,12 @@ class SchedulersTest {
     }
 
     @Test
-    void quartzJobThatCannotBeGuardedOrHasASharedStoreGetsAWarning() {
-        application
-                .withPropertyValues("spring.aop.proxy-target-class=false", "spring.quartz.job-store-type=jdbc")
-                .withBean(JobDetail.class, new Quartz()::job)
-                .run(context -> assertThat(context).hasNotFailed());
+    void quartzJobThatCannotBeGuardedOrHasASharedStoreStopsTheStart() {
+        ApplicationContextRunner withJob = application.withBean(JobDetail.class, new Quartz()::job);
 
-        assertThat(warnings.texts)
-                .satisfiesExactly(
-                        text -> assertThat(text).contains("no pod will run", "executeInternal"),
-                        text -> assertThat(text).contains("gives each run to one pod"));
+        withJob.withPropertyValues("spring.aop.proxy-target-class=false")
+                .run(context -> assertThat(context).getFailure().hasMessageContainingAll("executeInternal", "on this"));
+        withJob.withPropertyValues("spring.quartz.job-store-type=jdbc")
+                .run(context -> assertThat(context).getFailure().hasMessageContaining("gives each run to one pod"));
     }
 }

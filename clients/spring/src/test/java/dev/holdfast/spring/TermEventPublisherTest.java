@@ -163,12 +163,28 @@ class TermEventPublisherTest {
         }
     }
 
-    @Test
-    void listenerThatReturnsBeforeItsWorkGetsAWarning() {
-        try (Warnings warnings = new Warnings()) {
-            application.withBean(Reactive.class).run(_ -> {});
-
-            assertThat(warnings.texts).singleElement().asString().contains("does not wait for the result");
+    static class ReactiveAudit {
+        @EventListener
+        Mono<Void> audit(Object event) {
+            return Mono.empty();
         }
+    }
+
+    @Test
+    void listenerThatReturnsBeforeItsWorkStopsTheStart() {
+        application
+                .withBean(Reactive.class)
+                .run(context ->
+                        assertThat(context).getFailure().hasMessageContainingAll("Reactive.end", "make it void"));
+    }
+
+    @Test
+    void listenerOfAllEventsOrOfAnotherElectorMayBeReactive() {
+        application
+                .withBean(ReactiveAudit.class)
+                .run(context -> assertThat(context).hasNotFailed());
+        Applications.with(locks)
+                .withBean(Reactive.class)
+                .run(context -> assertThat(context).hasNotFailed());
     }
 }

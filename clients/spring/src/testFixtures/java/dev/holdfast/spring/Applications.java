@@ -14,6 +14,7 @@ final class Applications {
     static ApplicationContextRunner withoutLocks() {
         return new ApplicationContextRunner()
                 .withConfiguration(AutoConfigurations.of(AopAutoConfiguration.class, HoldfastAutoConfiguration.class))
+                .withPropertyValues("spring.main.cloud-platform=none") // The build itself may run in a pod.
                 .withClassLoader(new Boot3());
     }
 
