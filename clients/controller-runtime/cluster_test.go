@@ -188,7 +188,11 @@ func (p *controllerPod) startWithLease() *controllerPod {
 }
 
 func (p *controllerPod) startWithHoldfast() *controllerPod {
-	return p.start(must(holdfastctrl.NewManagerInTest(p.config, p.locks.Pod(), lock, p.options, clusterSecond, func(code int) { p.exits <- code })))
+	return p.start(must(p.newManager()))
+}
+
+func (p *controllerPod) newManager() (manager.Manager, error) {
+	return holdfastctrl.NewManagerInTest(p.config, p.locks.Pod(), lock, p.options, clusterSecond, func(code int) { p.exits <- code })
 }
 
 func (p *controllerPod) start(mgr manager.Manager) *controllerPod {

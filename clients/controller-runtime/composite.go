@@ -82,20 +82,23 @@ type compositeLock struct {
 	lastAttemptStartedAt time.Time      // when the last call of tryAcquireOrRenew started
 	renewalDeadline      time.Time      // the term ends if the Lease is not renewed by this time; zero outside the migrationWindow
 
-	lastLoggedStatus   string
-	hasLoggedForbidden bool
+	lastLoggedStatus string
 }
 
-// acquire blocks until the Lease allows a term to start or ctx is cancelled. The caller must hold the Holdfast lock.
-func (c *compositeLock) acquire(ctx context.Context) {
+// acquire blocks until the Lease allows a term to start or ctx is cancelled. It fails only if this pod may not update
+// the Lease. The caller must hold the Holdfast lock.
+func (c *compositeLock) acquire(ctx context.Context) error {
 	c.lastWrittenLease, c.renewalDeadline = nil, time.Time{}
 	for {
 		err := c.tryAcquireOrRenew(ctx)
 		if errors.Is(err, errForeignHolder) {
 			c.logStatus("Waiting for the Lease", "reason", err.Error())
 		}
+		if errors.Is(err, errReadOnlyLease) {
+			return err
+		}
 		if err == nil || !c.awaitRetry(ctx) {
-			return
+			return nil
 		}
 	}
 }
@@ -181,8 +184,7 @@ func (c *compositeLock) read(ctx context.Context) (*leaseSnapshot, error) {
 // renewal deadline.
 //
 // A nil result means that this pod may lead, even if the update has failed. The result of a failed update is:
-//   - nil if RBAC forbids the update;
-//   - the error after a conflict or a cancellation;
+//   - the error after a conflict or a cancellation, or if RBAC forbids the update;
 //   - for any other failure, the error during the migration window, and nil outside it.
 func (c *compositeLock) renew(ctx context.Context, current *leaseSnapshot) (err error) {
 	lease := c.buildRenewedLease(current)
@@ -198,16 +200,11 @@ func (c *compositeLock) renew(ctx context.Context, current *leaseSnapshot) (err 
 		c.logStatus("Holding the Lease too; during the migration window, an outage of the API server ends the term", "windowEnds", seenAt.Add(migrationWindow))
 	case err == nil:
 		c.logStatus("Holding the Lease too; delete it when no rollback to a version without Holdfast is needed any more")
-	case errors.Is(err, errForbidden):
-		if !c.hasLoggedForbidden {
-			c.hasLoggedForbidden = true
-			c.log.Error(err, "This pod cannot hold the Lease, so a pod of a version without Holdfast could lead beside it; if no such pod will run again, delete the Lease")
-		}
 	case errors.Is(err, errConflict) || ctx.Err() != nil:
 		return err
 	default:
 		c.logStatus("The Lease could not be renewed", "error", err.Error())
-		if isMigrating {
+		if isMigrating || errors.Is(err, errReadOnlyLease) {
 			return err
 		}
 	}

@@ -3,6 +3,7 @@ package holdfastctrl_test
 import (
 	"context"
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -200,25 +201,48 @@ func TestLeftoverLeaseDoesNotDelayTheTerm(t *testing.T) {
 	receive(c.replica, c.newPod().startWithHoldfast().elected)
 }
 
-func TestPodThatMayOnlyReadWaitsForALiveHolderAndWarnsOnce(t *testing.T) {
+func TestNewManagerRefusesALeaseThatThePodMayOnlyRead(t *testing.T) {
 	c := newCluster(t)
-	old := c.newPod().startWithLease()
-	receive(c.replica, old.elected)
+	c.createLease("old", oneDay, time.Now(), nil)
 	reader := c.newPod()
 	reader.config.Impersonate.UserName = leaseReader
-	reader.startWithHoldfast().awaitPolls(pollsPerLease)
-	expectNone(c.replica, reader.elected, "the pod leads beside the holder")
 
-	old.stop()
-
-	receive(c.replica, reader.elected)
-	reader.awaitPolls(3)
-	reader.isCutOff.Store(true)
-	reader.awaitPolls(pollsPerLease)
-	expectNone(c.replica, reader.exits, "the leader has not survived the outage")
-	if warnings := reader.logLines("give the pod's ServiceAccount that right"); len(warnings) != 1 {
-		t.Errorf("the warnings are %q", warnings)
+	if _, err := reader.newManager(); err == nil || !strings.Contains(err.Error(), "let its ServiceAccount update Leases") {
+		t.Errorf("NewManager has returned %v", err)
 	}
+}
+
+func TestNewManagerNeitherWritesTheLeaseNorNeedsTheAPIServer(t *testing.T) {
+	c := newCluster(t)
+	c.createLease("old", oneDay, time.Now(), nil)
+	version, pod := c.lease().ResourceVersion, c.newPod()
+
+	must(pod.newManager())
+	pod.failsWrites.Store(true)
+	must(pod.newManager())
+	pod.isCutOff.Store(true)
+	must(pod.newManager())
+
+	if c.lease().ResourceVersion != version {
+		t.Error("the Lease has changed")
+	}
+}
+
+func TestPodThatMayOnlyReadALeaseThatAppearsLaterFailsInsteadOfLeading(t *testing.T) {
+	c := newCluster(t)
+	reader := c.newPod()
+	reader.config.Impersonate.UserName = leaseReader
+	mgr := must(reader.newManager())
+	c.createLease("old", 1, time.Now(), nil)
+	c.startResult = make(chan error, 1)
+
+	c.run(mgr)
+
+	if err := receive(c.replica, c.startResult); err == nil || !strings.Contains(err.Error(), "may not update the Lease") {
+		t.Errorf("the manager has returned %v", err)
+	}
+	expectNone(c.replica, mgr.Elected(), "the pod leads without the Lease")
+	receive(c.replica, c.startStandby())
 }
 
 func TestDeletedLeaseStaysDeletedAndEndsTheHour(t *testing.T) {
@@ -277,12 +301,16 @@ func TestLeaseThatTheOptionsDoNotNameIsIgnored(t *testing.T) {
 	t.Cleanup(func() { _ = c.leases.Delete(context.Background(), lock, metav1.DeleteOptions{}) })
 	pod := c.newPod()
 	pod.options.LeaderElectionID = ""
-	pod.options.LeaderElectionResourceLockInterface = &resourcelock.LeaseLock{}
 
 	receive(c.replica, pod.startWithHoldfast().elected)
+}
 
-	if pod.logLines("name its Lease in LeaderElectionID") == nil {
-		t.Error("there is no warning about the ignored resource lock")
+func TestNewManagerRefusesACustomResourceLock(t *testing.T) {
+	pod := newCluster(t).newPod()
+	pod.options.LeaderElectionResourceLockInterface = &resourcelock.LeaseLock{}
+
+	if _, err := pod.newManager(); err == nil || !strings.Contains(err.Error(), "name its Lease in LeaderElectionID") {
+		t.Errorf("NewManager has returned %v", err)
 	}
 }
 

@@ -3,6 +3,7 @@ package holdfastctrl
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"sync"
 	"time"
 
@@ -10,15 +11,9 @@ import (
 	holdfast "github.com/holdfast-dev/holdfast/clients/go"
 )
 
-const (
-	// exitMarginBeforeExpiry is a safety margin: if the leader's work is still running when the Holdfast lease has only
-	// this much validity left, the process exits.
-	exitMarginBeforeExpiry = 100 * time.Millisecond
-
-	// stopTimeoutAfterValidityExpired is how long the leader's work gets to stop before the process exits, if the lease
-	// had already expired when the work was told to stop. That happens after the whole process was paused.
-	stopTimeoutAfterValidityExpired = time.Second
-)
+// exitMarginBeforeExpiry is a safety margin: a process whose goroutines cannot be stopped exits when the Holdfast lease
+// has only this much validity left.
+const exitMarginBeforeExpiry = 100 * time.Millisecond
 
 // An elector runs the leader election for Lead, one term at a time.
 type elector struct {
@@ -65,6 +60,9 @@ func (e elector) campaign(processCtx, ctx context.Context, t *termManager, stopR
 	result := make(chan error, 2)
 	go func() {
 		result <- e.client.Lead(ctx, e.lock, func(ctx context.Context, lease holdfast.Lease) error {
+			if err := requireOneHolder(e.lock, lease); err != nil {
+				return err
+			}
 			// End the campaign after this term. Otherwise Client.Lead would start a second term with the same
 			// runnables, which cannot be restarted.
 			defer cancelCampaign()
@@ -76,7 +74,9 @@ func (e elector) campaign(processCtx, ctx context.Context, t *termManager, stopR
 				if processCtx.Err() != nil || context.Cause(t.termCtx) != errTermEnded {
 					// Let the manager shut down gracefully, but keep the lock until the process exits.
 					result <- nil
-					awaitStopWithinValidity(nil, lease)
+					for lease.ValidFor() > exitMarginBeforeExpiry {
+						time.Sleep(validityPollInterval)
+					}
 				}
 				e.log.Error(nil, "Exiting, because code that has waited for Elected may still work; add it as a runnable instead")
 				e.exit(1)
@@ -90,38 +90,16 @@ func (e elector) campaign(processCtx, ctx context.Context, t *termManager, stopR
 	return nil
 }
 
-// leadUntilTermEnds starts the leader-only runnables, and stops all runnables when ctx is cancelled. It exits the
-// process if they do not stop before the validity expires.
+// leadUntilTermEnds starts the leader-only runnables, and stops all runnables when ctx is cancelled. It returns
+// only when they have stopped, so the client exits the process if one of them outlives the lease.
 func (e elector) leadUntilTermEnds(ctx context.Context, t *termManager, lease holdfast.Lease, stopStandbyRunnables func()) {
 	log := e.log.WithValues("fencingToken", lease.FencingToken())
 	log.Info("Started leading")
-	logIfMultipleHolders(log, lease)
 	t.leadingPhase.begin(context.WithValue(ctx, leaseContextKey{}, lease))
 	<-ctx.Done()
 	log.Info("Stopping leading", "reason", context.Cause(ctx).Error())
 	stopStandbyRunnables()
-	if !awaitStopWithinValidity(t.stop(), lease) {
-		log.Error(nil, "Exiting, because a controller or runnable still works at the end of the lease; make it return when its context ends")
-		e.exit(1)
-	}
-}
-
-// awaitStopWithinValidity waits until stopped is closed, and returns false if the lease is about to expire first. It
-// re-reads the lease's remaining validity after each wait, because during a hand-over the sidecar keeps extending the
-// lease while the work stops.
-func awaitStopWithinValidity(stopped <-chan struct{}, lease holdfast.Lease) bool {
-	timeout := lease.ValidFor() - exitMarginBeforeExpiry
-	if timeout <= 0 {
-		timeout = stopTimeoutAfterValidityExpired
-	}
-	for ; timeout > 0; timeout = lease.ValidFor() - exitMarginBeforeExpiry {
-		select {
-		case <-stopped:
-			return true
-		case <-time.After(timeout):
-		}
-	}
-	return false
+	<-t.stop()
 }
 
 // goInGroup runs f in a goroutine of the group. It replaces WaitGroup.Go, which Go 1.24 lacks.
@@ -133,10 +111,11 @@ func goInGroup(group *sync.WaitGroup, f func()) {
 	}()
 }
 
-// logIfMultipleHolders logs an error if this leader's slot is not 0, which means that the lock allows several leaders.
-// Controllers assume that they are the only reconciler.
-func logIfMultipleHolders(log logr.Logger, lease holdfast.Lease) {
-	if lease.Slot() > 0 {
-		log.Error(nil, "Several pods reconcile the same objects, because the lock allows several holders; set holders: 1", "slot", lease.Slot())
+// requireOneHolder returns an error if the lock allows several leaders. Controllers assume that they are the only
+// reconciler.
+func requireOneHolder(lock string, lease holdfast.Lease) error {
+	if lease.AllowsSeveralLeaders() {
+		return fmt.Errorf("%w: %s allows several holders, so several pods would reconcile the same objects; set holders: 1", holdfast.ErrRefused, lock)
 	}
+	return nil
 }

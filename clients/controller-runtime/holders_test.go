@@ -3,6 +3,7 @@ package holdfastctrl_test
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -10,10 +11,8 @@ import (
 	"net/http/httputil"
 	"net/url"
 	"strings"
-	"sync/atomic"
 	"testing"
 
-	"github.com/go-logr/logr/funcr"
 	holdfastctrl "github.com/holdfast-dev/holdfast/clients/controller-runtime"
 	holdfast "github.com/holdfast-dev/holdfast/clients/go"
 	"k8s.io/client-go/rest"
@@ -40,18 +39,12 @@ func (r *replica) podInSlot(slot int) *holdfast.Client {
 	return holdfast.NewAt(server.URL)
 }
 
-func TestEachFurtherLeaderReportsALockWithSeveralHolders(t *testing.T) {
+func TestLockWithSeveralHoldersIsReleasedAndEndsTheManager(t *testing.T) {
 	for _, entry := range []string{"NewManager", "Lead"} {
 		for slot := range 2 {
 			t.Run(fmt.Sprint(entry, " in slot ", slot), func(t *testing.T) {
 				r := newReplica(t)
-				var hasReported atomic.Bool
 				config, options, works := &rest.Config{Host: r.api.URL}, r.options(), make(chan bool, 10)
-				options.Logger = funcr.New(func(_, line string) {
-					if strings.Contains(line, "set holders: 1") {
-						hasReported.Store(true)
-					}
-				}, funcr.Options{})
 				setup := func(mgr ctrl.Manager) error {
 					return mgr.Add(manager.RunnableFunc(func(context.Context) error { works <- true; return nil }))
 				}
@@ -65,10 +58,11 @@ func TestEachFurtherLeaderReportsALockWithSeveralHolders(t *testing.T) {
 				}
 				r.run(mgr)
 
-				receive(r, works)
-				if hasReported.Load() != (slot > 0) {
-					t.Errorf("the leader has logged the error: %t", hasReported.Load())
+				if err := receive(r, r.startResult); !errors.Is(err, holdfast.ErrRefused) || !strings.Contains(err.Error(), "set holders: 1") {
+					t.Errorf("the manager has returned %v", err)
 				}
+				expectNone(r, works, "the pod has worked")
+				receive(r, r.startStandby())
 			})
 		}
 	}

@@ -26,8 +26,8 @@ import (
 // once this pod can use the API server. setup must use the manager that it is given.
 //
 // Lead returns any error from the first two setup calls. The manager's Start returns the error of a later setup call or
-// of a runnable, or [holdfast.ErrRefused] if the pod has no such lock. If a term's work is still running when the
-// validity expires, the process exits with code 1, because a graceful shutdown would overlap with the next leader.
+// of a runnable, or [holdfast.ErrRefused] if the pod has no such lock or the lock allows several holders. If a term's
+// work outlives its lease, the client exits the process; see [holdfast.ExitOnOverrun].
 //
 // Lead cannot stop code that was started by waiting on the manager's Elected channel. So if setup calls Elected, the
 // process exits with code 1 whenever a term ends. If the term ends because the manager is shutting down, the process

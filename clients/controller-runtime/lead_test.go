@@ -298,42 +298,34 @@ func TestWatchesOfEarlierTermsGetNoEvents(t *testing.T) {
 	expectNone(r, receivers, "another watch got the event")
 }
 
-func TestHandOverWaitsForAReconciliation(t *testing.T) {
-	r := newReplica(t)
-	steps, finish := make(chan string, 10), make(chan struct{})
-	r.start(func(mgr ctrl.Manager) error {
-		return r.addController(mgr, func(string) {}, func(ctx context.Context) {
-			steps <- "begun"
-			<-ctx.Done()
-			steps <- "cancelled"
-			<-finish
+// The client exits the process if its work does not return in time, so the adapter must not return before its runnables.
+func TestTermLastsUntilAReconciliationHasReturned(t *testing.T) {
+	t.Parallel()
+	for _, isHandOver := range []bool{false, true} {
+		t.Run(strconv.FormatBool(isHandOver), func(t *testing.T) {
+			r := newReplica(t)
+			steps, finish := make(chan string, 10), make(chan struct{})
+			r.start(func(mgr ctrl.Manager) error {
+				return r.addController(mgr, func(string) {}, func(ctx context.Context) {
+					steps <- "begun"
+					<-ctx.Done()
+					steps <- "cancelled"
+					<-finish
+				})
+			})
+			receive(r, steps)
+
+			if isHandOver {
+				r.locks.HandOver(lock)
+			} else {
+				r.locks.Revoke(lock)
+			}
+
+			receive(r, steps)
+			expectNone(r, steps, "the next term has not waited")
+			close(finish)
+			receive(r, steps)
 		})
-	})
-	receive(r, steps)
-
-	r.locks.HandOver(lock)
-
-	receive(r, steps)
-	expectNone(r, steps, "the next term has not waited")
-	close(finish)
-	receive(r, steps)
-}
-
-func TestWorkThatOutlastsItsValidityEndsTheProcess(t *testing.T) {
-	r := newReplica(t)
-	begun := make(chan bool, 10)
-	r.start(func(mgr ctrl.Manager) error {
-		return r.addController(mgr, func(string) {}, func(context.Context) {
-			begun <- true
-			<-t.Context().Done()
-		})
-	})
-	receive(r, begun)
-
-	r.locks.Revoke(lock)
-
-	if code := receive(r, r.exits); code != 1 {
-		t.Errorf("the exit code is %d", code)
 	}
 }
 

@@ -18,6 +18,8 @@ var (
 	errNotFound  = errors.New("the Lease does not exist")
 	errConflict  = errors.New("the Lease was changed or deleted after it was read")
 	errForbidden = errors.New("that is forbidden; give the pod's ServiceAccount that right")
+
+	errReadOnlyLease = errors.New("this pod may not update the Lease, so a version without Holdfast could lead beside it; let its ServiceAccount update Leases, or delete the Lease if no such version will run again")
 )
 
 // A leaseClient reads and updates one Kubernetes Lease. It does not use client-go's typed client, because that hides
@@ -71,6 +73,20 @@ func (l leaseClient) update(ctx context.Context, lease *coordination.Lease) (*le
 	return l.send(ctx, http.MethodPut, body)
 }
 
+// requireWritable returns errReadOnlyLease if the Lease exists and a dry run of its update is forbidden. Other failures
+// prove nothing, and are ignored.
+func (l leaseClient) requireWritable(ctx context.Context) error {
+	current, _ := l.get(ctx)
+	if current == nil {
+		return nil
+	}
+	l.url += "?dryRun=All"
+	if _, err := l.update(ctx, &current.Lease); errors.Is(err, errReadOnlyLease) {
+		return err
+	}
+	return nil
+}
+
 func (l leaseClient) send(ctx context.Context, method string, body []byte) (*leaseSnapshot, error) {
 	ctx, cancel := context.WithTimeout(ctx, l.timeout)
 	defer cancel()
@@ -96,7 +112,9 @@ func (l leaseClient) send(ctx context.Context, method string, body []byte) (*lea
 	case http.StatusConflict:
 		err = errConflict
 	case http.StatusForbidden:
-		err = errForbidden
+		if err = errForbidden; method == http.MethodPut {
+			err = errReadOnlyLease
+		}
 	default:
 		err = errors.New(response.Status)
 	}

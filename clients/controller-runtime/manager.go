@@ -31,21 +31,28 @@ var errAPIServerUnusable = errors.New("this pod cannot use the API server")
 // As with a Lease, a process leads for one term. When the term ends, the manager stops, and its Start returns an error.
 // The process must then exit, because nothing else stops its goroutines, and it keeps the lock until it does. If it is
 // still running when the validity expires, it exits with code 1. Start returns [holdfast.ErrRefused] if the pod has no
-// such lock.
+// such lock, or if the lock allows several holders.
 //
 // A pod only campaigns while it can read the Lease named by options.LeaderElectionID, which need not exist. If it does
 // exist, the leader also holds it, so that there is only one leader during a rolling update from or to a version that
 // uses Lease-based election. For one hour after such a version last held the Lease, failing to renew it within
 // options.RenewDeadline ends the term. The timing options apply only to that Lease, and
 // options.LeaderElectionReleaseOnCancel has no effect.
+//
+// NewManager returns an error if options.LeaderElectionResourceLockInterface is set, or if the Lease exists and the pod
+// may not update it. Either would let this pod lead beside a pod of the previous version. If the API server cannot
+// tell yet, Start returns the latter error instead.
 func NewManager(config *rest.Config, lock string, options manager.Options) (manager.Manager, error) {
 	return newManager(config, holdfast.New(), lock, options, time.Second, os.Exit)
 }
 
 // newManager implements NewManager. Tests pass a shorter timeUnit, and an exit function that does not end the process.
 func newManager(config *rest.Config, client *holdfast.Client, lock string, options manager.Options, timeUnit time.Duration, exit func(int)) (manager.Manager, error) {
+	if options.LeaderElectionResourceLockInterface != nil {
+		return nil, errors.New("LeaderElectionResourceLockInterface is not supported, so a rolling update from its lock would have two leaders; remove it, and name its Lease in LeaderElectionID and LeaderElectionNamespace")
+	}
 	m := &singleTermManager{client: client, lock: lock, exit: exit, readyToCampaign: make(chan struct{}), elected: make(chan struct{})}
-	hasLeaseName, hasCustomLock := options.LeaderElectionID != "", options.LeaderElectionResourceLockInterface != nil
+	hasLeaseName := options.LeaderElectionID != ""
 	timings := leaseTimingsFromOptions(options, timeUnit)
 	options.LeaderElectionID = cmp.Or(options.LeaderElectionID, lock)
 	options.LeaderElection, options.LeaderElectionReleaseOnCancel = true, false
@@ -84,9 +91,10 @@ func newManager(config *rest.Config, client *holdfast.Client, lock string, optio
 			timings:  timings,
 			log:      m.log.WithValues("lease", namespace+"/"+options.LeaderElectionID),
 		}
-	}
-	if hasCustomLock {
-		m.log.Error(nil, "LeaderElectionResourceLockInterface has no effect; remove it, and name its Lease in LeaderElectionID and LeaderElectionNamespace, or a rolling update from that Lease has two leaders")
+		// Fail before the pod becomes ready, so that a rollout stops while the old pods still work.
+		if err := m.composite.leases.requireWritable(base()); err != nil {
+			return nil, err
+		}
 	}
 	return m, nil
 }
@@ -148,12 +156,14 @@ func (m *singleTermManager) campaign(ctx context.Context, onEnd func(term contex
 			cancelCampaign(errAPIServerUnusable)
 		})
 		err := m.client.Lead(attempt, m.lock, func(term context.Context, lease holdfast.Lease) error {
+			if err := requireOneHolder(m.lock, lease); err != nil {
+				return err
+			}
 			stopRenewing, err := m.holdKubernetesLease(term, lease, cancelCampaign)
 			if err != nil {
 				return err
 			}
 			m.log.Info("Started leading", "fencingToken", lease.FencingToken())
-			logIfMultipleHolders(m.log, lease)
 			m.lease = lease
 			close(m.elected)
 			<-term.Done()
@@ -172,14 +182,13 @@ func (m *singleTermManager) campaign(ctx context.Context, onEnd func(term contex
 }
 
 // holdKubernetesLease waits until the Kubernetes Lease allows the term to start, and fails if the Holdfast lock is lost
-// first. It then renews the Lease until stop is called. Renewals continue after the term ends, because the shutdown can
-// be slow.
+// first, or if this pod may not update the Lease. It then renews the Lease until stop is called. Renewals continue after
+// the term ends, because the shutdown can be slow.
 func (m *singleTermManager) holdKubernetesLease(term context.Context, lease holdfast.Lease, endTerm context.CancelCauseFunc) (stop func(), err error) {
 	if m.composite == nil {
 		return func() {}, nil
 	}
-	m.composite.acquire(term)
-	if err := cmp.Or(context.Cause(term), lease.Check()); err != nil {
+	if err := cmp.Or(m.composite.acquire(term), context.Cause(term), lease.Check()); err != nil {
 		return nil, err
 	}
 	renewing, stop := context.WithCancel(context.WithoutCancel(term))
