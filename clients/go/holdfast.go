@@ -35,15 +35,20 @@ var (
 // A Client acquires locks through one sidecar. It is safe for concurrent use, does not need to be closed, and never
 // uses an HTTP proxy. It logs to the default logger of [log/slog].
 type Client struct {
-	url string
+	url           string
+	allowsOverrun bool
 }
 
 // New returns a client of the sidecar at $HOLDFAST_URL, or else at http://127.0.0.1:4040.
-func New() *Client {
-	return NewAt(cmp.Or(strings.TrimSpace(os.Getenv("HOLDFAST_URL")), "http://127.0.0.1:4040"))
+func New(options ...ClientOption) *Client {
+	return NewAt(cmp.Or(strings.TrimSpace(os.Getenv("HOLDFAST_URL")), "http://127.0.0.1:4040"), options...)
 }
 
 // NewAt returns a client of the sidecar at a URL such as http://127.0.0.1:4050.
-func NewAt(url string) *Client {
-	return &Client{url: strings.TrimRight(url, "/")}
+func NewAt(url string, options ...ClientOption) *Client {
+	c := &Client{url: strings.TrimRight(url, "/")}
+	for _, option := range options {
+		option(c)
+	}
+	return c
 }

@@ -182,7 +182,7 @@ func (c *Client) runWithKeys(ctx context.Context, lock string, names []string, k
 	t, r := o.term, o.response
 	releaseRequest := r.releaseRequest()
 	defer func() {
-		if !c.release(t, releaseRequest) && releaseRequest.path != r.releaseRequest().path {
+		if !c.release(t, releaseRequest, keyReleaseTimeout()) && releaseRequest.path != r.releaseRequest().path {
 			slog.Warn("the work is done, but the sidecar did not save that, so it may run again", "lock", k.name)
 		}
 	}()
@@ -293,7 +293,7 @@ func (c *Client) acquireWithRetries(ctx context.Context, k keyRequest) (*term, r
 			if t.check() == nil && ctx.Err() == nil {
 				return t, r, nil
 			}
-			c.release(t, r.releaseRequest())
+			c.release(t, r.releaseRequest(), keyReleaseTimeout())
 			if expiredGrants++; expiredGrants == maxExpiredGrantsPerCall {
 				return nil, r, fmt.Errorf("%w: each lease was over when its response came; raise leaseDuration", ErrUnavailable)
 			}

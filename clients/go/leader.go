@@ -21,7 +21,7 @@ const campaignQuery = "?until=held&timeout=1ms"
 
 // Lead campaigns for a lock of mode Leader, and runs work each time this call becomes the leader. Among all processes
 // in all pods that call it, one leads. After a hand-over or a lost lease, Lead campaigns again. It keeps retrying while
-// the sidecar is unavailable.
+// the sidecar is unavailable. If work outlives its lease, the process exits; see [ExitOnOverrun].
 //
 // If work returns while this call is still the leader, Lead resigns and returns the work's error. Otherwise it returns
 // the cause of ctx, [ErrRefused] or [ErrNested].
@@ -63,7 +63,7 @@ func (w *worker) runLeaderTerm(ctx context.Context, r response, work func(contex
 		if report := supervision.FromContext(ctx); report != nil && report.LastStartFailed.Load() {
 			body["standDown"] = "10s"
 		}
-		w.client.release(t, w.newResignRequest(body))
+		w.client.release(t, w.newResignRequest(body), requestTimeout)
 	}()
 	if !w.tryClaimFencingToken(0, t) {
 		return false, nil
@@ -81,7 +81,7 @@ func (w *worker) runLeaderTerm(ctx context.Context, r response, work func(contex
 	lease := t.newLease(w.lock, "", r.Slot, t.token)
 	lease.allowsSeveralLeaders = r.Slot != noSlot
 	startedAt := time.Now()
-	err = work(t.ctx, lease)
+	err = t.runWork(w.client.exitsOnOverrun(ctx, r), func() error { return work(t.ctx, lease) })
 	switch {
 	case t.check() != nil:
 		t.logStopReason(err)

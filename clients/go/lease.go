@@ -70,16 +70,12 @@ type term struct {
 	// accumulatedStall is how long this process has been stalled since renewals became overdue, measured as the total
 	// time by which expiryTimer has fired late.
 	accumulatedStall time.Duration
-	// workOutlivesLeaseWarningTimer logs a warning if the work is still running after the validity has expired.
-	workOutlivesLeaseWarningTimer *time.Timer
+	// overrunTimer checks whether the work is still running after the validity has expired. It is nil until the loss.
+	overrunTimer *time.Timer
 	// lossErr is the reason why the work must stop, or nil while the lease is held.
 	lossErr    error
 	isReleased bool
 }
-
-// workOutlivesLeaseWarningDelay is how long work may keep running after its lease has expired before a warning is
-// logged. The delay avoids a false warning after a process pause, when the lease expires before the work can react.
-const workOutlivesLeaseWarningDelay = time.Second
 
 var (
 	errReleased    = fmt.Errorf("%w: its work has ended", ErrLost)
@@ -158,25 +154,8 @@ func (t *term) markLostLocked(reason error) {
 	if t.lossErr == nil {
 		t.lossErr = reason
 		t.cancel(reason)
-		t.warnIfWorkOutlivesLeaseLocked()
+		t.overrunTimer = time.AfterFunc(minTimeToStop, t.onOverrunTimer)
 	}
-}
-
-// warnIfWorkOutlivesLeaseLocked logs a warning if the term is still not released shortly after its validity has
-// expired. The timer reschedules itself, because a hand-over keeps extending the validity while the work stops.
-func (t *term) warnIfWorkOutlivesLeaseLocked() {
-	left := t.deadline - clock.Now()
-	t.workOutlivesLeaseWarningTimer = time.AfterFunc(cmp.Or(max(left, 0), workOutlivesLeaseWarningDelay), func() {
-		t.mu.Lock()
-		isReleased := t.isReleased
-		if !isReleased && left > 0 {
-			t.warnIfWorkOutlivesLeaseLocked()
-		}
-		t.mu.Unlock()
-		if !isReleased && left <= 0 {
-			slog.Warn("the work still runs, and another pod may do the same now; pass its context to each step, or stop it with context.AfterFunc", "lock", t.name, "reason", t.check())
-		}
-	})
 }
 
 // check returns the reason why the work must stop, or nil. It also records the term as lost once only the last tenth of
@@ -279,14 +258,14 @@ func (c *Client) renewUntilLost(t *term, renewal request) {
 
 // release ends the term, sends the release request r, and reports whether the sidecar confirmed it. It retries while
 // the sidecar is unavailable, because a restarted sidecar resumes the lease. If all attempts fail, the lease expires.
-func (c *Client) release(t *term, r request) (isConfirmed bool) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(t.ctx), min(max(t.validFor(), time.Second), requestTimeout))
+func (c *Client) release(t *term, r request, maxTimeout time.Duration) (isConfirmed bool) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(t.ctx), min(max(t.validFor(), time.Second), maxTimeout))
 	defer cancel()
 	t.mu.Lock()
 	t.lossErr, t.deadline, t.isReleased = cmp.Or(t.lossErr, errReleased), 0, true
 	t.expiryTimer.Stop()
-	if t.workOutlivesLeaseWarningTimer != nil {
-		t.workOutlivesLeaseWarningTimer.Stop()
+	if t.overrunTimer != nil {
+		t.overrunTimer.Stop()
 	}
 	t.mu.Unlock()
 	t.cancel(errReleased)

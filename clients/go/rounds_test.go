@@ -14,7 +14,7 @@ func warningTimes(l *longRoundMonitor, from, until int, age func(second int) int
 		for shard := range 16 {
 			rounds = append(rounds, runningRound{shard, time.Duration(age(second)) * time.Second})
 		}
-		if l.nextWarning("outbox", rounds, 30*time.Second, time.Duration(second)*time.Second) != "" {
+		if l.nextWarning("outbox", rounds, 0, time.Duration(second)*time.Second) != "" {
 			times = append(times, second)
 		}
 	}
@@ -42,7 +42,7 @@ func TestLongBatchesShareTheWarningInterval(t *testing.T) {
 
 func TestWarningNamesTheOldestRoundFirst(t *testing.T) {
 	rounds := []runningRound{{7, 40 * time.Second}, {3, time.Hour}, {2, time.Second}, {1, 31 * time.Second}}
-	got := new(longRoundMonitor).nextWarning("outbox", rounds, 30*time.Second, 0)
+	got := new(longRoundMonitor).nextWarning("outbox", rounds, 0, 0)
 	if !strings.HasPrefix(got, "shard 3 of outbox: a round has run for 3600 s") || !strings.HasSuffix(got, "rounds: 1 (31 s), 7 (40 s)") {
 		t.Error(got)
 	}

@@ -1,7 +1,6 @@
 package holdfast
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -53,8 +52,9 @@ func (c *Client) JoinShards(ctx context.Context, lock string) error {
 // If work returns nil, it is called again after one second. If it returns an error, the shard is given up. If that
 // shard is assigned to this call again, its work restarts after a backoff of 1 to 30 seconds.
 //
-// Before a shard moves to another owner, the hand-over waits for its work for up to the lock's shardHandOverTimeout, 30
-// seconds by default. RunShards logs a warning if one call of work runs longer than that.
+// Before a shard moves to another owner, the hand-over waits for its work, unless the lock's shardHandOverTimeout passes
+// first. RunShards logs a warning if one call of work runs longer than that timeout, or than 30 seconds if the lock has
+// none. If work outlives its lease, the process exits; see [ExitOnOverrun].
 //
 // When ctx is cancelled, RunShards hands over each shard once its work has returned, and then returns the cause of ctx.
 // It can also return [ErrRefused] or [ErrNested].
@@ -133,7 +133,7 @@ func (s *shardRunner) warnAboutLongRounds(r response) {
 			rounds = append(rounds, runningRound{number, now - *start})
 		}
 	}
-	timeout := cmp.Or(time.Duration(r.HandOverTimeoutMs)*time.Millisecond, defaultHandOverTimeout)
+	timeout := time.Duration(r.HandOverTimeoutMs) * time.Millisecond
 	if warning := s.roundMonitor.nextWarning(s.lock, rounds, timeout, now); warning != "" {
 		slog.Warn(warning, "lock", s.lock)
 	}
@@ -166,9 +166,9 @@ func (s *shardRunner) applyResponse(ctx context.Context, r response) {
 		mayStart := s.tryClaimFencingToken(number, t)
 		go func() {
 			if mayStart {
-				s.runRounds(task)
+				s.runRounds(task, s.client.exitsOnOverrun(ctx, r))
 			}
-			s.client.release(t, s.newResignRequest(map[string]any{"shard": number, "fencingToken": t.token}))
+			s.client.release(t, s.newResignRequest(map[string]any{"shard": number, "fencingToken": t.token}), requestTimeout)
 			task.isDone.Store(true)
 			s.stateChanged.wake()
 		}()
@@ -176,12 +176,12 @@ func (s *shardRunner) applyResponse(ctx context.Context, r response) {
 }
 
 // runRounds waits for the shard's backoff, and then calls the work function repeatedly until it fails or must stop.
-func (s *shardRunner) runRounds(task *shardTask) {
+func (s *shardRunner) runRounds(task *shardTask, exitsOnOverrun bool) {
 	t := task.shard.term
 	for sleep(t.ctx, task.backoff-time.Since(task.failedAt), nil); t.check() == nil && t.ctx.Err() == nil; sleep(t.ctx, time.Second, nil) {
 		start := clock.Now()
 		task.roundStart.Store(&start)
-		err := s.work(t.ctx, task.shard)
+		err := t.runWork(exitsOnOverrun, func() error { return s.work(t.ctx, task.shard) })
 		task.roundStart.Store(nil)
 		if t.ctx.Err() != nil {
 			task.backoff = 0

@@ -69,6 +69,8 @@ type response struct {
 	Polls         []*json.RawMessage `json:"polls"`
 
 	HandOverTimeoutMs int64 `json:"handOverTimeoutMs"`
+	// IsInMemory is set only by the fake sidecars of holdfasttest.
+	IsInMemory bool `json:"inMemory"`
 
 	status int // the HTTP status, or 0 if no response arrived
 	// sentAt is the clock.Now value just before the request was sent. Validity is counted from this time.

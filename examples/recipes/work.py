@@ -1,4 +1,4 @@
-"""Stands for your application."""
+"""Stands for your application. A leader's step must end within a second of the loss of its lease."""
 
 import os
 import time
@@ -13,6 +13,6 @@ def charge(order: object, token: int) -> None:
 
 
 def _step(name: str, token: int) -> None:
-    for event, seconds in [("start", 1), ("stop", 0)]:
+    for event, seconds in [("start", 0.5), ("stop", 0)]:
         os.write(1, f"{time.time():.3f} {event} {name} in process {os.getpid()} with token {token}\n".encode())
         time.sleep(seconds)

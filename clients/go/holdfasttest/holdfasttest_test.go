@@ -146,3 +146,23 @@ func TestDeadlinesOfTheCallerAndOfTheWorkReachTheCaller(t *testing.T) {
 		cancel()
 	}
 }
+
+func TestWorkThatOutlivesItsLeaseDoesNotExitTheTest(t *testing.T) {
+	t.Parallel()
+	locks := holdfasttest.New()
+	defer locks.Close()
+	ctx, cancel := context.WithCancel(context.Background())
+	defer cancel()
+
+	err := locks.Pod().Lead(ctx, "reports", func(ctx context.Context, _ holdfast.Lease) error {
+		locks.Revoke("reports")
+		<-ctx.Done()
+		time.Sleep(1500 * time.Millisecond)
+		cancel()
+		return nil
+	})
+
+	if !errors.Is(err, context.Canceled) {
+		t.Error(err)
+	}
+}

@@ -235,7 +235,7 @@ func (l *Locks) release(id string, keepFor time.Duration) (int, jsonObject) {
 // poll handles a worker's poll. Shards are assigned round-robin to the workers in their order of arrival, and the
 // leadership to the first one. The worker only gets a new shard or the leadership if wantsMore is true.
 func (k *lockState) poll(pod int, id string, wantsMore bool) jsonObject {
-	state := jsonObject{"mode": k.mode, "pollAfterMs": pollAfterMs}
+	state := jsonObject{"mode": k.mode, "pollAfterMs": pollAfterMs, "inMemory": true}
 	if k.mode == "Mutex" || id == "" {
 		return state
 	}

@@ -1,17 +1,18 @@
 // Validates the arguments of the public methods at run time, because many callers use plain JavaScript.
 import { HoldfastError } from "./errors.js";
 import { sharedDerivedSignal } from "./signals.js";
-import type { KeyOptions } from "./types.js";
+import type { KeyOptions, WorkerOptions } from "./types.js";
 
 const MAX_KEEP_FOR_MS = 24 * 3_600_000;
 
 /** The trailing arguments of a call: the work function, optionally preceded by options, as in `navigator.locks`. */
 export type Arguments<O, W> = [work: W] | [options: O, work: W];
 
-type OptionName = keyof KeyOptions;
+type AllOptions = KeyOptions & WorkerOptions;
+type OptionName = keyof AllOptions;
 
 /** Splits the trailing arguments of the method named `call` into its validated options and its work function. */
-export function parseArguments<W>(call: string, known: OptionName[], rest: Arguments<KeyOptions, W>): [KeyOptions, W] {
+export function parseArguments<W>(call: string, known: OptionName[], rest: Arguments<AllOptions, W>): [AllOptions, W] {
   const [options, work] = rest.length === 1 ? [{}, rest[0]] : rest;
   if (typeof work !== "function") throw new HoldfastError(`the last argument of ${call} is no function; pass the work there`);
   if (Object.prototype.toString.call(work).endsWith("GeneratorFunction]")) {
@@ -24,13 +25,13 @@ export function parseArguments<W>(call: string, known: OptionName[], rest: Argum
  * Validates and normalizes the options of the method named `call`. It throws a `TypeError` for an option that is not in
  * `known`, because a call with a misspelled option would otherwise run with the default.
  */
-export function validateOptions(call: string, known: OptionName[], given: KeyOptions | undefined): KeyOptions {
+export function validateOptions(call: string, known: OptionName[], given: AllOptions | undefined): AllOptions {
   const options = given ?? {};
   const advice = `write { ${known.join(", ")} }`;
   if (typeof options !== "object" || "aborted" in options) throw new TypeError(`${call} takes its options in a plain object; ${advice}`);
   const unknown = Object.keys(options).find((name) => !known.includes(name as OptionName));
   if (unknown !== undefined) throw new TypeError(`${call} has no option ${unknown}; ${advice}`);
-  const get = <N extends OptionName>(name: N): KeyOptions[N] | undefined => (known.includes(name) ? options[name] : undefined);
+  const get = <N extends OptionName>(name: N): AllOptions[N] | undefined => (known.includes(name) ? options[name] : undefined);
   const [signal, wait, keepFor] = [get("signal"), get("waitMs") ?? 0, get("keepForMs")];
   if (signal && typeof signal.addEventListener !== "function") {
     throw new HoldfastError("signal is no AbortSignal; pass the signal of an AbortController");
@@ -44,5 +45,7 @@ export function validateOptions(call: string, known: OptionName[], given: KeyOpt
   if (keepForMs === undefined ? call === "once" : !(keepForMs >= 1000 && keepForMs <= MAX_KEEP_FOR_MS)) {
     throw new HoldfastError(`keepForMs is ${keepFor}; use one second to 24 hours, in milliseconds`);
   }
-  return { signal: signal ? sharedDerivedSignal(signal) : undefined, waitMs, ifAvailable, keepForMs };
+  const exitOnOverrun = get("exitOnOverrun") ?? true;
+  if (typeof exitOnOverrun !== "boolean") throw new HoldfastError("exitOnOverrun is no boolean; use true or false");
+  return { signal: signal ? sharedDerivedSignal(signal) : undefined, waitMs, ifAvailable, keepForMs, exitOnOverrun };
 }

@@ -5,12 +5,12 @@ import { KeyCall } from "./keys.js";
 import { lead } from "./leader.js";
 import { ShardRunner } from "./shards.js";
 import { Sidecar } from "./sidecar.js";
-import type { Key, KeyOptions, Lease, OnceOptions, Options, Shard, Work } from "./types.js";
+import type { Key, KeyOptions, Lease, OnceOptions, Options, Shard, Work, WorkerOptions } from "./types.js";
 import { Worker } from "./worker.js";
 
 export * from "./errors.js";
 export { shardOf } from "./formats.js";
-export type { Key, KeyOptions, Lease, OnceOptions, Options, Shard, Work };
+export type { Key, KeyOptions, Lease, OnceOptions, Options, Shard, Work, WorkerOptions };
 
 /**
  * Runs work in one pod at a time, using the locks of the pod's sidecar. A lock is released when the promise of its work
@@ -89,13 +89,13 @@ export class Holdfast {
   /**
    * Campaigns for a lock of mode Leader, and runs the work each time this call becomes the leader. Among all processes
    * in all pods that call it, one leads. After a hand-over or a lost lease, it campaigns again. It keeps retrying while
-   * the sidecar is unavailable.
+   * the sidecar is unavailable. If the work outlives its lease, the process exits; see `exitOnOverrun`.
    *
    * If the work resolves or rejects while this call is still the leader, it resigns and settles with the same outcome.
    */
-  async lead<T>(lock: string, ...rest: Arguments<Options, Work<Lease, T>>): Promise<T> {
-    const [{ signal }, work] = parseArguments("lead", ["signal"], rest);
-    return await Worker.run(this.#sidecar, lock, (worker) => lead(worker, work, signal));
+  async lead<T>(lock: string, ...rest: Arguments<WorkerOptions, Work<Lease, T>>): Promise<T> {
+    const [options, work] = parseArguments("lead", ["signal", "exitOnOverrun"], rest);
+    return await Worker.run(this.#sidecar, lock, (worker) => lead(worker, work, options));
   }
 
   /**
@@ -114,14 +114,14 @@ export class Holdfast {
    * If the work resolves, it is called again after one second. If it rejects, the error is logged and the shard is
    * given up. If that shard is assigned to this call again, its work restarts after a backoff of 1 to 30 seconds.
    *
-   * Before a shard moves to another owner, the hand-over waits for its work for up to the lock's
-   * `shardHandOverTimeout`, 30 seconds by default. The client logs a warning if one call of the work runs longer than
-   * that.
+   * Before a shard moves to another owner, the hand-over waits for its work, unless the lock's `shardHandOverTimeout`
+   * passes first. The client logs a warning if one call of the work runs longer than that timeout, or than 30 seconds
+   * if the lock has none. If the work outlives its lease, the process exits; see `exitOnOverrun`.
    *
    * When the signal aborts, this hands over each shard once its work has settled, and then rejects.
    */
-  async runShards(lock: string, ...rest: Arguments<Options, Work<Shard, unknown>>): Promise<never> {
-    const [{ signal }, work] = parseArguments("runShards", ["signal"], rest);
-    return await Worker.run(this.#sidecar, lock, (worker) => new ShardRunner(worker, work).run(signal));
+  async runShards(lock: string, ...rest: Arguments<WorkerOptions, Work<Shard, unknown>>): Promise<never> {
+    const [{ signal, exitOnOverrun }, work] = parseArguments("runShards", ["signal", "exitOnOverrun"], rest);
+    return await Worker.run(this.#sidecar, lock, (worker) => new ShardRunner(worker, work, exitOnOverrun).run(signal));
   }
 }

@@ -129,7 +129,7 @@ export class KeyCall {
       return result;
     } finally {
       clearTimeout(timer);
-      const isConfirmed = await term.release(["DELETE", path + query]);
+      const isConfirmed = await term.release(["DELETE", path + query], Term.keyReleaseTimeoutMs());
       this.#limiter.freeKeys(this.#keyCount);
       if (!isConfirmed && query) {
         console.warn(`holdfast: ${this.#leaseName} is done, but the sidecar did not save that, so it may run again`);
@@ -301,7 +301,7 @@ export class KeyCall {
       if (response.leaseId) {
         const term = new Term(this.#sidecar, this.#leaseName, response, response.sentAt, signal);
         if (term.mayWork()) return [term, response];
-        await term.release(["DELETE", `/v1/leases/${response.leaseId}`]);
+        await term.release(["DELETE", `/v1/leases/${response.leaseId}`], Term.keyReleaseTimeoutMs());
         if (++expiredGrants === MAX_EXPIRED_GRANTS_PER_CALL) {
           throw new UnavailableError("each lease was over when its response came; raise leaseDuration");
         }

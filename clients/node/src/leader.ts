@@ -2,7 +2,7 @@ import { now } from "./clock.js";
 import { isRetryable, RETRY_DELAY_MS } from "./sidecar.js";
 import { Sleeper } from "./sleeper.js";
 import { POLLS_PER_LEASE, Term } from "./term.js";
-import type { Lease, Work } from "./types.js";
+import type { Lease, Work, WorkerOptions } from "./types.js";
 import type { Worker } from "./worker.js";
 
 /**
@@ -12,7 +12,7 @@ import type { Worker } from "./worker.js";
 const MIN_EXPECTED_LEADER_WORK_DURATION_MS = 1000;
 
 /** Implements `Holdfast.lead`: campaigns and runs the work until it settles during a term or the signal aborts. */
-export async function lead<T>(worker: Worker, work: Work<Lease, T>, signal?: AbortSignal): Promise<T> {
+export async function lead<T>(worker: Worker, work: Work<Lease, T>, { signal, exitOnOverrun = true }: WorkerOptions): Promise<T> {
   const { sidecar, lock } = worker;
   worker.joinBatcher();
   for (;;) {
@@ -27,7 +27,7 @@ export async function lead<T>(worker: Worker, work: Work<Lease, T>, signal?: Abo
       if (worker.tryClaimFencingToken(0, term)) {
         void pollDuringTerm(worker, term, polling.signal);
         const startedAt = now();
-        const result = await work(term.newLease(lock, "", response.slot));
+        const result = await term.runWork(exitOnOverrun && !response.inMemory, () => work(term.newLease(lock, "", response.slot)));
         if (term.mayWork() && now() - startedAt < MIN_EXPECTED_LEADER_WORK_DURATION_MS) {
           const advice = "wait in the work until the lease's signal aborts, and stop that task then";
           worker.warnOnce(`the work has returned at once, so this process no longer leads; if it starts a scheduler or another task in the background, ${advice}`);

@@ -207,10 +207,10 @@ export class LockStore {
     });
     if (mode === "Leader") {
       if (grants.length > 0) lastPollTimeByWorker.delete(worker); // After this term, the worker rejoins at the back of the queue.
-      return [200, { mode, pollAfterMs, ...grants[0] }];
+      return [200, { mode, pollAfterMs, inMemory: true, ...grants[0] }];
     }
     const [shards, leaving] = [false, true].map((leaves) => grants.filter(({ handingOver }) => handingOver === leaves));
-    return [200, { mode, pollAfterMs, of: slotKeys.length, shards, leaving }];
+    return [200, { mode, pollAfterMs, inMemory: true, of: slotKeys.length, shards, leaving }];
   }
 
   #resign(pod: object, name: string, worker: string, token?: number): Response {

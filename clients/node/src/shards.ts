@@ -1,6 +1,6 @@
 import { now } from "./clock.js";
 import { shardOf } from "./formats.js";
-import { DEFAULT_HAND_OVER_TIMEOUT_MS, LongRoundMonitor } from "./rounds.js";
+import { LongRoundMonitor } from "./rounds.js";
 import { type Response, RETRY_DELAY_MS, type ShardGrant } from "./sidecar.js";
 import { newAbortController } from "./signals.js";
 import { POLLS_PER_LEASE, Term } from "./term.js";
@@ -21,6 +21,7 @@ export class ShardRunner {
   constructor(
     private readonly worker: Worker,
     private readonly work: Work<Shard, unknown>,
+    private exitsOnOverrun = true,
   ) {
     this.#roundMonitor = new LongRoundMonitor(worker.lock);
   }
@@ -44,8 +45,9 @@ export class ShardRunner {
   }
 
   /** Updates the terms of the running shards from a poll response, and starts work for newly granted shards. */
-  #applyResponse({ of, shards = [], leaving = [], sentAt, handOverTimeoutMs = DEFAULT_HAND_OVER_TIMEOUT_MS }: Response): void {
+  #applyResponse({ of, shards = [], leaving = [], sentAt, handOverTimeoutMs, inMemory }: Response): void {
     if (of === undefined) return;
+    if (inMemory) this.exitsOnOverrun = false;
     const warning = this.#roundMonitor.nextWarning(this.#roundStartTimeByShard, handOverTimeoutMs, now());
     if (warning) console.warn(`holdfast: ${warning}`);
     if (this.#runningTermsByShard.size === 0) this.#shardCount = of;
@@ -77,7 +79,7 @@ export class ShardRunner {
     await term.sleeper.sleep(failure ? failure.at + failure.backoffMs - now() : 0, term.signal);
     try {
       for (; term.mayWork(); await term.sleeper.sleep(1000, term.signal)) {
-        await this.#runRound(shard);
+        await term.runWork(this.exitsOnOverrun, () => this.#runRound(shard));
         this.#lastFailureByShard.delete(shard.number);
       }
       term.logStopReason();

@@ -55,6 +55,8 @@ export interface Response extends Grant {
   mode?: string;
   pollAfterMs?: number;
   handOverTimeoutMs?: number;
+  /** Set only by the fake sidecars of `InMemoryLocks`. */
+  inMemory?: boolean;
   /** The total number of shards. */
   of?: number;
   shards?: ShardGrant[];

@@ -2,6 +2,7 @@ import { clearTimeout, now, setTimeout } from "./clock.js";
 import { Deadline } from "./deadline.js";
 import { LeaseLostError } from "./errors.js";
 import { fenceName } from "./formats.js";
+import { logAndExit, MIN_TIME_TO_STOP_MS } from "./overrun.js";
 import { type Grant, isRetryable, type Request, RETRY_DELAY_MS, type Sidecar, REQUEST_TIMEOUT_MS } from "./sidecar.js";
 import { newAbortController } from "./signals.js";
 import { Sleeper } from "./sleeper.js";
@@ -10,11 +11,8 @@ import type { Lease } from "./types.js";
 export const RENEWALS_PER_LEASE = 3;
 /** Limits the delay before a failed poll is retried. */
 export const POLLS_PER_LEASE = 10;
-/**
- * How long work may keep running after its validity has expired before a warning is logged. Without this delay, work
- * that resumes after a process pause would cause the warning before it could notice the abort.
- */
-const WORK_OUTLIVES_LEASE_WARNING_DELAY_MS = 1000;
+/** How long the release of a key waits for its response even if an overrun is near. */
+const MIN_KEY_RELEASE_TIMEOUT_MS = 200;
 const HANDING_OVER_REASON = "this pod is handing over";
 
 const RELEASED_ERROR = new LeaseLostError("the lease was released, because its work has ended");
@@ -24,13 +22,16 @@ const RELEASED_ERROR = new LeaseLostError("the lease was released, because its w
  * before the validity expires. Only a response from the sidecar can extend the validity.
  */
 export class Term {
+  /** The terms with running work whose overrun would exit the process. */
+  static readonly #termsThatExitOnOverrun = new Set<Term>();
+
   readonly token: number;
   readonly sleeper = new Sleeper();
   readonly #sidecar: Sidecar;
   readonly #callerSignal: AbortSignal | undefined;
   readonly #workAbortController = newAbortController();
   readonly #deadline = new Deadline(() => this.checkLoss());
-  #workOutlivesLeaseWarningTimer: NodeJS.Timeout | undefined;
+  #overrunTimer: NodeJS.Timeout | undefined;
   #lossError: LeaseLostError | undefined;
   #isReleased = false;
 
@@ -65,23 +66,45 @@ export class Term {
   /** Tells the work to stop by aborting its signal. Only the first reason is kept. */
   #markLost(reason: string): void {
     if (this.#lossError) return;
-    this.#lossError = new LeaseLostError(`the lease was lost: ${reason}`);
-    this.#warnIfWorkOutlivesLease(this.#lossError);
-    this.#workAbortController.abort(this.#lossError);
+    const lost = (this.#lossError = new LeaseLostError(`the lease was lost: ${reason}`));
+    this.#workAbortController.abort(lost);
+    this.#overrunTimer = setTimeout(() => this.#checkOverrun(lost), MIN_TIME_TO_STOP_MS);
   }
 
   /**
-   * Logs a warning if the term is still not released shortly after its validity has expired. The timer reschedules
-   * itself, because a hand-over keeps extending the validity while the work stops.
+   * Exits the process or logs a warning if the validity has expired before the term is released. Until then it sets the
+   * timer again, because a hand-over keeps extending the validity while the work stops.
    */
-  #warnIfWorkOutlivesLease(lost: LeaseLostError): void {
-    const advice = "pass the lease's signal to each step, or stop the work when it aborts";
-    const warn = (): void =>
-      console.warn(`holdfast: ${this.name}: the work still runs, and another pod may do the same now (${lost.message}); ${advice}`);
+  #checkOverrun(lost: LeaseLostError): void {
     const leftMs = this.validForMs();
-    this.#workOutlivesLeaseWarningTimer = leftMs > 0
-      ? setTimeout(() => this.#warnIfWorkOutlivesLease(lost), leftMs)
-      : setTimeout(warn, WORK_OUTLIVES_LEASE_WARNING_DELAY_MS);
+    const overrun = `the work still runs, and another pod may do the same now (${lost.message}); pass the lease's signal to each step, or stop the work when it aborts`;
+    if (leftMs > 0) {
+      this.#overrunTimer = setTimeout(() => this.#checkOverrun(lost), leftMs);
+    } else if (Term.#termsThatExitOnOverrun.has(this)) {
+      logAndExit(`${this.name}: exiting, because ${overrun}; if all its writes are fenced, pass { exitOnOverrun: false }`);
+    } else {
+      console.warn(`holdfast: ${this.name}: ${overrun}`);
+    }
+  }
+
+  /** Runs the work of a leader or a shard. Only until it has settled can an overrun exit the process. */
+  async runWork<T>(exitsOnOverrun: boolean, work: () => T | PromiseLike<T>): Promise<T> {
+    if (exitsOnOverrun) Term.#termsThatExitOnOverrun.add(this);
+    try {
+      return await work();
+    } finally {
+      Term.#termsThatExitOnOverrun.delete(this);
+    }
+  }
+
+  /**
+   * Returns how long the release of a key may wait for the sidecar. The work of a leader or a shard may be the one that
+   * releases the key, so the wait ends when such work must stop. Otherwise an unresponsive sidecar would make that work
+   * overrun.
+   */
+  static keyReleaseTimeoutMs(): number {
+    const timesLeft = Array.from(Term.#termsThatExitOnOverrun, (term) => term.#deadline.workTimeLeftMs());
+    return Math.max(Math.min(REQUEST_TIMEOUT_MS, ...timesLeft), MIN_KEY_RELEASE_TIMEOUT_MS);
   }
 
   /**
@@ -177,14 +200,14 @@ export class Term {
    *
    * @returns whether the sidecar confirmed the release
    */
-  async release(request: Request): Promise<boolean> {
-    let left = Math.min(Math.max(this.validForMs(), 1000), REQUEST_TIMEOUT_MS);
+  async release(request: Request, maxTimeoutMs = REQUEST_TIMEOUT_MS): Promise<boolean> {
+    let left = Math.min(Math.max(this.validForMs(), 1000), maxTimeoutMs);
     const until = now() + left;
     this.#isReleased = true;
     this.#deadline.end();
     this.#lossError ??= RELEASED_ERROR;
     this.#workAbortController.abort(this.#lossError);
-    clearTimeout(this.#workOutlivesLeaseWarningTimer);
+    clearTimeout(this.#overrunTimer);
     this.#callerSignal?.removeEventListener("abort", this.#onCallerAbort);
     this.sleeper.wake();
     for (; left > 0; left = until - now()) {

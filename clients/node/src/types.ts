@@ -49,6 +49,18 @@ export interface Options {
   signal?: AbortSignal | undefined;
 }
 
+export interface WorkerOptions extends Options {
+  /**
+   * Whether the process exits if the work overruns, which it does by default. Work overruns if it has not settled at
+   * the end of its validity, or one second after the loss of its lease has aborted its signal if that is later. The
+   * client then logs why, and exits with the code 70 and without the listeners of `exit`. `InMemoryLocks` never cause
+   * an exit.
+   *
+   * Pass false only if all writes of the work are fenced, because it then continues beside the next holder's.
+   */
+  exitOnOverrun?: boolean | undefined;
+}
+
 export interface KeyOptions extends Options {
   /**
    * How long to wait while another caller holds the key. By default, `withKey` only waits until that holder proves to

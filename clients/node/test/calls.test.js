@@ -67,9 +67,9 @@ test("an unknown option is refused, and the call holds nothing", async () => {
     [() => client.withKey("orders", "a", signal, assert.fail), `withKey takes its options in a plain object; ${ofWithKey}`],
     [() => client.withKeys("orders", ["a"], { keepForMs: 5000 }, assert.fail), "withKeys has no option keepForMs; write { waitMs, signal }"],
     [() => client.once("orders", "a", { keepFor: 5000 }, assert.fail), "once has no option keepFor; write { keepForMs, signal }"],
-    [() => client.lead("reports", { singal: signal }, assert.fail), "lead has no option singal; write { signal }"],
+    [() => client.lead("reports", { singal: signal }, assert.fail), "lead has no option singal; write { signal, exitOnOverrun }"],
     [() => client.joinShards("outbox", { waitMs: 1 }), "joinShards has no option waitMs; write { signal }"],
-    [() => client.runShards("outbox", { waitMs: 1 }, assert.fail), "runShards has no option waitMs; write { signal }"],
+    [() => client.runShards("outbox", { waitMs: 1 }, assert.fail), "runShards has no option waitMs; write { signal, exitOnOverrun }"],
   ];
   for (const [call, message] of calls) await assert.rejects(call(), new TypeError(message));
 
@@ -172,3 +172,18 @@ for (const call of ["lead", "runShards"]) {
     assert.deepEqual(events, ["start", "revoke", "start"]);
   });
 }
+
+test("work that outlives a lease in memory only causes a warning", async (t) => {
+  const warned = new Promise((resolve) => t.mock.method(console, "warn", resolve));
+  const controller = new AbortController();
+  const work = async () => {
+    locks.revoke("overrun");
+    await warned;
+    controller.abort();
+  };
+
+  await assert.rejects(client.lead("overrun", { signal: controller.signal }, work), { name: "AbortError" });
+
+  assert.match(await warned, /overrun: the work still runs/);
+  await assert.rejects(client.lead("overrun", { exitOnOverrun: "false" }, assert.fail), /exitOnOverrun is no boolean/);
+});

@@ -28,15 +28,20 @@ async function run(call) {
     const distinct = (leases) => leases.filter((_, i) => keys.indexOf(keys[i]) === i);
     return client.withKeys(lock, keys, { waitMs, signal }, (leases) => work(call, distinct(leases)));
   }
-  if (kind === "leader") return client.lead(lock, { signal }, (lease) => work(call, [lease]));
+  const options = call.behavior.startsWith("fenced-") ? { signal, exitOnOverrun: false } : { signal };
+  if (kind === "leader") return client.lead(lock, options, (lease) => work(call, [lease]));
   await client.joinShards(lock, { signal });
-  return client.runShards(lock, { signal }, (shard) => {
+  return client.runShards(lock, options, (shard) => {
     for (const key of keys.filter(shard.owns)) log(id, "owns", key, shard.number);
     return work(call, [shard]);
   });
 }
 
 async function work(call, leases) {
+  if (call.behavior === "keyed") {
+    const [{ fence, fencingToken, signal }] = leases;
+    return new Holdfast().withKey("lasting", fence + fencingToken, { waitMs: call.waitMs, signal }, () => work({ ...call, behavior: "hold" }, leases));
+  }
   for (const lease of leases) log(call.id, "start", lease.fence, lease.fencingToken);
   try {
     if (call.behavior === "return") return;
@@ -46,7 +51,7 @@ async function work(call, leases) {
     if (call.behavior === "busy") return await setTimeout(300);
     const holding = setTimeout(1e6, null, { signal: leases[0].signal });
     if (call.behavior === "fail") await holding.catch(() => Promise.reject(new RangeError("the cleanup has gone wrong")));
-    await (call.behavior === "hold" ? holding : holding.catch(() => setTimeout(Number(call.behavior.replace("step-", "")))));
+    await (call.behavior === "hold" ? holding : holding.catch(() => setTimeout(Number(call.behavior.replace(/.*-/, "")))));
   } finally {
     for (const lease of leases) log(call.id, "stop", lease.fence, lease.fencingToken);
   }
@@ -64,6 +69,7 @@ process.on("SIGTERM", () => {
   for (const controller of controllers.values()) controller.abort();
   process.stdin.unref();
 });
+process.on("exit", () => console.error("the exit hook runs"));
 const lines = createInterface({ input: process.stdin });
 lines.on("close", () => process.exit(0));
 lines.on("line", (line) => {

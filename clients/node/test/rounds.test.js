@@ -7,7 +7,7 @@ function warningTimes(rounds, from, length, age) {
   return Array.from({ length }, (_, second) => second).filter((second) => {
     const now = (from + second) * 1000;
     const starts = new Map(Array.from({ length: 16 }, (_, shard) => [shard, now - age(second) * 1000]));
-    return rounds.nextWarning(starts, 30_000, now);
+    return rounds.nextWarning(starts, undefined, now);
   });
 }
 
@@ -24,5 +24,5 @@ test("long batches share the warning interval", () => {
 
 test("a warning names the oldest round first", () => {
   const starts = new Map([[7, -40_000], [3, -3_600_000], [2, -1000], [1, -31_000]]);
-  assert.match(new LongRoundMonitor("outbox").nextWarning(starts, 30_000, 0), /^shard 3 of outbox: a round has run for 3600 s.*rounds: 1 \(31 s\), 7 \(40 s\)$/);
+  assert.match(new LongRoundMonitor("outbox").nextWarning(starts, undefined, 0), /^shard 3 of outbox: a round has run for 3600 s.*rounds: 1 \(31 s\), 7 \(40 s\)$/);
 });

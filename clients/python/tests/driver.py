@@ -47,6 +47,8 @@ class Call:
         self.id, self.kind, self.lock, self.behavior, millis, *self.keys = words
         self.wait = int(millis) / 1000
         self.options = {"blocking": False} if self.kind == "try" else {}
+        self.client_options = {"exit_on_overrun": False} if self.behavior.startswith("fenced-") else {}
+        self.behavior = self.behavior.removeprefix("fenced-")
         if self.kind == "keep":
             self.wait, self.options = 0, {"keep_for": self.wait}
 
@@ -94,7 +96,7 @@ class Call:
 
 class ThreadCall(Call):
     def start(self):
-        self.client = holdfast.Client()
+        self.client = holdfast.Client(**self.client_options)
         if self.behavior.startswith("step-"):  # Only the main thread learns of sys.exit().
             self.report(self.run)
             sys.exit()
@@ -120,6 +122,9 @@ class ThreadCall(Call):
         if self.behavior.startswith("step-"):
             self.step(leases)
             return
+        if self.behavior == "keyed":
+            with self.client.key("lasting", repr(leases[0]), wait=self.wait), self.working(leases):
+                leases[0].sleep(1000)
         with self.working(leases):
             if self.behavior == "nest":
                 self.behavior = "return"
@@ -147,7 +152,7 @@ class TaskCall(Call):
         return task.cancel
 
     async def run(self):
-        client = holdfast.AsyncClient()
+        client = holdfast.AsyncClient(**self.client_options)
         if self.kind in ("key", "try", "keep"):
             async with client.key(self.lock, self.keys[0], wait=self.wait, **self.options) as lease:
                 await self.work(lease)
@@ -166,6 +171,10 @@ class TaskCall(Call):
         if self.behavior.startswith("step-"):
             await asyncio.to_thread(self.step, leases)
             return
+        if self.behavior == "keyed":
+            async with holdfast.AsyncClient().key("lasting", repr(leases[0]), wait=self.wait):
+                with self.working(leases):
+                    await asyncio.sleep(1000)
         with self.working(leases):
             if self.behavior == "nest":
                 self.behavior = "return"

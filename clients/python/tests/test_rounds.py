@@ -8,7 +8,7 @@ def warning_times(rounds: LongRoundMonitor, start: int, length: int, age: Callab
     return [
         second
         for second in range(length)
-        if rounds.next_warning(dict.fromkeys(range(16), start + second - age(second)), 30, start + second)
+        if rounds.next_warning(dict.fromkeys(range(16), start + second - age(second)), 0, start + second)
     ]
 
 
@@ -23,6 +23,6 @@ def test_long_batches_share_the_warning_interval() -> None:
 
 
 def test_warning_names_the_oldest_round_first() -> None:
-    warning = LongRoundMonitor("outbox").next_warning({7: -40, 3: -3600, 2: -1, 1: -31}, 30, 0) or ""
+    warning = LongRoundMonitor("outbox").next_warning({7: -40, 3: -3600, 2: -1, 1: -31}, 0, 0) or ""
     assert warning.startswith("shard 3 of outbox: a round has run for 3600 s")
     assert warning.endswith("rounds: 1 (31 s), 7 (40 s)")

@@ -14,8 +14,9 @@ PYTHON = """
 import holdfast, work
 
 class outbox:
-    def send(owns, token):
+    def send(owns, token, check):
         for customer in filter(owns, ["ada", "bob", "eve"]):
+            check()
             work.step(customer, token)
 
 client = holdfast.Client()

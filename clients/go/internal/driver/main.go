@@ -85,6 +85,9 @@ func (c call) log(words ...any) {
 
 func (c call) run(ctx context.Context) error {
 	client := holdfast.New()
+	if strings.HasPrefix(c.behavior, "fenced-") {
+		client = holdfast.New(holdfast.ExitOnOverrun(false))
+	}
 	work := func(ctx context.Context, lease holdfast.Lease) error { return c.simulateWork(ctx, lease) }
 	switch c.kind {
 	case "key":
@@ -126,6 +129,11 @@ func (c call) run(ctx context.Context) error {
 }
 
 func (c call) simulateWork(ctx context.Context, leases ...holdfast.Lease) error {
+	if c.behavior == "keyed" {
+		c.behavior = "hold"
+		hold := func(ctx context.Context, _ holdfast.Lease) error { return c.simulateWork(ctx, leases...) }
+		return holdfast.New().WithKey(ctx, "lasting", fmt.Sprint(leases[0].Fence(), leases[0].FencingToken()), hold, holdfast.Wait(c.wait))
+	}
 	for _, lease := range leases {
 		c.log("start", url.QueryEscape(lease.Fence()), lease.FencingToken())
 		defer c.log("stop", url.QueryEscape(lease.Fence()), lease.FencingToken())
@@ -153,7 +161,7 @@ func (c call) simulateWork(ctx context.Context, leases ...holdfast.Lease) error 
 		return c.run(ctx)
 	}
 	<-ctx.Done()
-	if millis, err := strconv.Atoi(strings.TrimPrefix(c.behavior, "step-")); err == nil {
+	if millis, err := strconv.Atoi(c.behavior[strings.Index(c.behavior, "-")+1:]); err == nil {
 		time.Sleep(time.Duration(millis) * time.Millisecond)
 		return nil
 	}

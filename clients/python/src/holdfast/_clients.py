@@ -29,9 +29,16 @@ class Client:
     ``ClosedError``, or ``HoldfastError`` for an invalid call.
     """
 
-    def __init__(self, url: str | None = None) -> None:
-        """The default URL is ``HOLDFAST_URL``, or else ``http://127.0.0.1:4040``."""
-        self._sidecar = Sidecar(url, THREAD_RUNTIME)
+    def __init__(self, url: str | None = None, *, exit_on_overrun: bool = True) -> None:
+        """The default URL is ``HOLDFAST_URL``, or else ``http://127.0.0.1:4040``.
+
+        The work of a leader or a shard overruns if it still runs at the end of its validity, or one second after it was
+        told to stop if that is later. That includes its ``on_end`` callbacks. The client then logs why, and exits the
+        process with the code 70 and without ``atexit`` handlers. Keys and ``InMemoryLocks`` never cause an exit. Pass
+        ``exit_on_overrun=False`` only if all writes of that work are fenced, because it then continues beside the next
+        holder's.
+        """
+        self._sidecar = Sidecar(url, THREAD_RUNTIME, exit_on_overrun)
 
     @lock_context_manager
     def key(
@@ -140,9 +147,9 @@ class Client:
         again after one second. If it raises, the error is logged and the shard is given up. If that shard is assigned
         to this call again, its work restarts after a backoff of 1 to 30 seconds.
 
-        Before a shard moves to another owner, the hand-over waits for its work for up to the lock's
-        ``shardHandOverTimeout``, 30 seconds by default. The client logs a warning if one call of the work runs longer
-        than that.
+        Before a shard moves to another owner, the hand-over waits for its work, unless the lock's
+        ``shardHandOverTimeout`` passes first. The client logs a warning if one call of the work runs longer than that
+        timeout, or than 30 seconds if the lock has none.
 
         After ``close``, ``KeyboardInterrupt`` or ``SystemExit``, this hands over each shard once its work has returned,
         and then raises.
@@ -174,9 +181,9 @@ class AsyncClient:
     computations. Run blocking calls with ``lease.to_thread``, so that the lock is held until they have returned.
     """
 
-    def __init__(self, url: str | None = None) -> None:
-        """The default URL is ``HOLDFAST_URL``, or else ``http://127.0.0.1:4040``."""
-        self._sidecar = Sidecar(url, ASYNCIO_RUNTIME)
+    def __init__(self, url: str | None = None, *, exit_on_overrun: bool = True) -> None:
+        """The arguments are those of ``Client``. A step of ``lease.to_thread`` can overrun too."""
+        self._sidecar = Sidecar(url, ASYNCIO_RUNTIME, exit_on_overrun)
 
     @asynccontextmanager
     async def key(

@@ -49,7 +49,7 @@ async def await_leadership(worker: Worker) -> Term:
         term.cleanups.append(
             sidecar.runtime.start_shielded(lambda: _poll_during_term(worker, term, changed, first_poll_at))
         )
-        term.start_watchdog()
+        term.start_watchdog(exit_on_overrun=sidecar.exits_on_overrun(response))
     except BaseException:  # Thread.start blocks, so a signal handler may raise an exception during it.
         await term.release()
         raise

@@ -195,11 +195,12 @@ class LockStore:
         if mode == "Leader":
             if grants:
                 workers.pop(worker, None)  # After this term, the worker rejoins at the back of the queue.
-            return 200, {"mode": mode} | _POLL_AFTER_FIELD | (grants[0] if grants else {})
+            return 200, {"mode": mode, "inMemory": True} | _POLL_AFTER_FIELD | (grants[0] if grants else {})
         shard_count = self._shard_counts[lock]
         shards = [grant | {"shardSelector": _shard_selector(grant["shard"], shard_count)} for grant in grants]
         staying, leaving = ([each for each in shards if each["handingOver"] == leaves] for leaves in (False, True))
-        return 200, {"mode": mode, "of": shard_count, "shards": staying, "leaving": leaving} | _POLL_AFTER_FIELD
+        assignment = {"of": shard_count, "shards": staying, "leaving": leaving}
+        return 200, {"mode": mode, "inMemory": True} | _POLL_AFTER_FIELD | assignment
 
     def _resign(self, pod: object, lock: str, worker: str, token: int | None) -> Response:
         if token:

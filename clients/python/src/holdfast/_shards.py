@@ -8,7 +8,7 @@ from ._clock import now
 from ._fork import ForkDetector
 from ._formats import fence_name
 from ._lease import Shard
-from ._rounds import DEFAULT_HAND_OVER_TIMEOUT, LongRoundMonitor
+from ._rounds import LongRoundMonitor
 from ._runtime import AsyncioRuntime, run_restarting_on_interrupt, sleep_or_wake
 from ._sidecar import RETRY_DELAY, Response, log
 from ._term import POLLS_PER_LEASE, Term
@@ -66,7 +66,7 @@ class ShardRunner:
         """Updates the terms of the running shards from a poll response, and starts work for newly granted shards."""
         if "of" not in response.body:
             return
-        timeout = response.body.get("handOverTimeoutMs", 0) / 1000 or DEFAULT_HAND_OVER_TIMEOUT
+        timeout = response.body.get("handOverTimeoutMs", 0) / 1000
         if warning := self._round_monitor.next_warning(self._round_start_time_by_shard.copy(), timeout, now()):
             log.warning("%s", warning)
         running = self._running_terms_by_shard.copy()
@@ -87,9 +87,10 @@ class ShardRunner:
             )
             fence = fence_name(self._lock, "", number)
             shard = Shard(term, term.token, fence, number, self._shard_count, grant["shardSelector"])
-            self._sidecar.runtime.start_shielded(functools.partial(self._run_term, term, shard))
+            exit_on_overrun = self._sidecar.exits_on_overrun(response)
+            self._sidecar.runtime.start_shielded(functools.partial(self._run_term, term, shard, exit_on_overrun))
 
-    async def _run_term(self, term: Term, shard: Shard) -> None:
+    async def _run_term(self, term: Term, shard: Shard, exit_on_overrun: bool) -> None:
         """Runs the work of a newly granted shard until it fails or must stop, and then releases the shard."""
         if self._running_terms_by_shard.get(shard.number) is not term:
             return  # The task was restarted after a cancellation, but its first run has already released the shard.
@@ -100,7 +101,7 @@ class ShardRunner:
                 and not term.is_forked()
             ):
                 term.fork_detector = ForkDetector()
-                term.start_watchdog()
+                term.start_watchdog(exit_on_overrun=exit_on_overrun)
                 if isinstance(self._sidecar.runtime, AsyncioRuntime):
                     term.thread_tracker.enter()
                 await self._run_rounds(term, shard)
@@ -118,7 +119,8 @@ class ShardRunner:
         try:
             while not term.stop_error() and not term.is_forked():
                 self._round_start_time_by_shard[shard.number] = now() + delay
-                await self._run_round(term, shard, delay)
+                with term.running_block():
+                    await self._run_round(term, shard, delay)
                 backoff, delay = 0, 1
         # Also catch SystemExit and a CancelledError from another task, which would end this thread or task silently.
         except BaseException as error:

@@ -87,18 +87,25 @@ def _close_all(idle: list[socket.socket]) -> None:
 class Sidecar:
     """The connection pool of one client, with the methods that send requests to the sidecar."""
 
-    def __init__(self, url: str | None, runtime: ThreadRuntime | AsyncioRuntime) -> None:
+    def __init__(self, url: str | None, runtime: ThreadRuntime | AsyncioRuntime, exit_on_overrun: bool = True) -> None:
         self.url = (url or os.environ.get("HOLDFAST_URL", "").strip() or "http://127.0.0.1:4040").rstrip("/")
         address = re.fullmatch(r"http://([\w.-]+)(?::(\d{1,5}))?", self.url)
         if not address:
             raise HoldfastError(f"the sidecar's URL is {self.url!r}; write it as http://127.0.0.1:4040")
+        if not isinstance(exit_on_overrun, bool):
+            raise HoldfastError(f"exit_on_overrun is {exit_on_overrun!r}; use True or False")
         self.runtime = runtime
+        self._exit_on_overrun = exit_on_overrun
         self.is_closed = False
         self.close_callbacks: set[Callable[[], object]] = set()
         self._address = (address[1], int(address[2] or 80))
         self._idle_sockets: list[socket.socket] = []
         self._pool_pid_and_socket_class = (os.getpid(), socket.socket)
         weakref.finalize(self, _close_all, self._idle_sockets)
+
+    def exits_on_overrun(self, poll: Response) -> bool:
+        """Returns whether an overrun exits the process, for work under a term that this response grants."""
+        return self._exit_on_overrun and not poll.body.get("inMemory")
 
     def require_open(self) -> None:
         if self.is_closed:

@@ -7,7 +7,8 @@ from collections.abc import AsyncIterator, Callable, Iterator
 from ._callbacks import EndCallbacks
 from ._clock import now
 from ._errors import ClosedError, HoldfastError, LeaseLostError
-from ._fork import ForkDetector
+from ._fork import ForkDetector, after_fork
+from ._overrun import MIN_TIME_TO_STOP, log_and_exit
 from ._runtime import AsyncioRuntime, Wakeup, run_restarting_on_interrupt, sleep_or_wake
 from ._sidecar import REQUEST_TIMEOUT, RETRY_DELAY, Json, Request, Sidecar, log
 from ._threads import LeftoverWork, WorkThreadTracker
@@ -20,9 +21,12 @@ _HANDING_OVER_REASON = "this pod is handing over"
 # This leaves time to find out. A thread counts as left over from the work only once nothing awaits its call any more,
 # and an asyncio cancellation takes several event loop iterations to reach that await.
 _CANCELLATION_GRACE_PERIOD = 0.1
-# How many seconds work may keep running after its validity has expired before a warning is logged. After a process
-# pause, the lease has already expired when the work first has a chance to notice.
-_WORK_AFTER_EXPIRY_WARNING_DELAY = 1.0
+# How many seconds the release of a key waits for its response even if an overrun is near.
+_MIN_KEY_RELEASE_TIMEOUT = 0.2
+
+# The unreleased terms whose overrun would exit the process.
+_terms_that_exit_on_overrun: set["Term"] = set()
+after_fork(_terms_that_exit_on_overrun.clear)
 
 
 class Term:
@@ -52,6 +56,7 @@ class Term:
         self._state_changed = sidecar.runtime.new_event()
         self._sleeper_wakeups: set[Wakeup] = set()
         self._has_watchdog = False
+        self._is_block_running = False
         self._extend(grant, sent_at)
         sidecar.close_callbacks.add(self.stop)
 
@@ -164,39 +169,58 @@ class Term:
             # only with the first renewal, but Client.close() can stop the work before that.
             self.start_watchdog()
 
-    def start_watchdog(self) -> None:
+    def start_watchdog(self, *, exit_on_overrun: bool = False) -> None:
         """Starts the job that runs the ``on_end`` callbacks when the work must stop. Later calls do nothing.
 
-        The job also logs a warning if the work is still running after the validity has expired.
+        If the work is still running after the validity has expired, the job exits the process or logs a warning.
         """
         if not self._has_watchdog:
             self._has_watchdog = True
+            if exit_on_overrun:
+                _terms_that_exit_on_overrun.add(self)
             self.cleanups.append(self._sidecar.runtime.start_shielded(self._run_watchdog))
 
     async def _run_watchdog(self) -> None:
         while not self.stop_error():
             await sleep_or_wake(self.validity.schedule_next_check(), self._state_changed)
-        valid_at = now()
-        while not self.is_released and now() - valid_at < _WORK_AFTER_EXPIRY_WARNING_DELAY:
-            self._callbacks.start_pending()
-            await sleep_or_wake(RETRY_DELAY, self._state_changed)
+        await self._sidecar.sleep(0)  # Lets the event loop deliver the cancellation, from which the time counts.
+        earliest_overrun_at = now() + MIN_TIME_TO_STOP
+        while not self.is_released:
+            is_callback_running = self._callbacks.start_pending()
+            # Read the validity again after each wait, because a hand-over keeps extending it while the work stops.
+            left = max(self.validity.remaining(), earliest_overrun_at - now())
+            if not left and (self._is_block_running or is_callback_running or self.thread_tracker.has_confirmed_work()):
+                self._on_overrun()
+                return
+            await sleep_or_wake(min(left or RETRY_DELAY, RETRY_DELAY), self._state_changed)
             if self.is_held():
                 self.validity.schedule_next_check()
-            if self.validity.remaining():
-                valid_at = now()
-        if not self.is_released:
-            log.warning(
-                "%s: the work still runs, and another pod may do the same now (%s); call lease.check() before each"
-                " step, or stop the work with lease.on_end",
-                self.name,
-                self.stop_error(),
-            )
+
+    def _on_overrun(self) -> None:
+        overrun = (
+            f"the work still runs, and another pod may do the same now ({self.stop_error()}); call lease.check() before"
+            " each step, or stop the work with lease.on_end"
+        )
+        if self in _terms_that_exit_on_overrun:
+            advice = "if all its writes are fenced, create the client with exit_on_overrun=False"
+            log_and_exit(f"{self.name}: exiting, because {overrun}; {advice}")
+        log.warning("%s: %s", self.name, overrun)
+
+    @contextlib.contextmanager
+    def running_block(self) -> Iterator[None]:
+        """Wraps the application's code, so that the client's own steps after it never count as an overrun."""
+        self._is_block_running = True
+        try:
+            yield
+        finally:
+            self._is_block_running = False
 
     @contextlib.contextmanager
     def raise_if_lost(self) -> Iterator[None]:
         """Wraps the work, and raises ``LeaseLostError`` if the lease was lost before it finished, even on success."""
         try:
-            yield
+            with self.running_block():
+                yield
         except Exception as error:
             if self.is_held() or isinstance(error, LeaseLostError):
                 raise
@@ -300,6 +324,7 @@ class Term:
 
     def _mark_released(self) -> None:
         """Ends the term locally and stops its background jobs, without notifying the sidecar."""
+        _terms_that_exit_on_overrun.discard(self)
         self.is_released, self.is_renewing = True, False
         self.stop("its work has ended")
         self.validity.expire_now()
@@ -309,16 +334,25 @@ class Term:
         self.cleanups.clear()
         self._sidecar.close_callbacks.discard(self.stop)
 
+    def _release_timeout(self) -> float:
+        """Returns how many seconds the release may wait for the sidecar.
+
+        The work of a leader or a shard may be the one that releases a key, so a key waits only until such work must
+        stop. Otherwise an unresponsive sidecar would make that work overrun.
+        """
+        timeout = min(max(self.validity.remaining(), 1), REQUEST_TIMEOUT)
+        if "leaseId" in self.grant:
+            for term in _terms_that_exit_on_overrun.copy():
+                timeout = min(timeout, max(term.validity.work_time_left(), _MIN_KEY_RELEASE_TIMEOUT))
+        return timeout
+
     async def release(self, override: Request | None = None) -> bool:
         """Ends the term, sends the release request (or ``override``), and returns whether the sidecar confirmed it.
 
         It retries while the sidecar is unavailable, because a restarted sidecar resumes the lease. If all attempts
         fail, the lease expires.
         """
-        request, until = (
-            override or self._release_request,
-            now() + min(max(self.validity.remaining(), 1), REQUEST_TIMEOUT),
-        )
+        request, until = override or self._release_request, now() + self._release_timeout()
         self._mark_released()
         try:
             while (left := until - now()) > 0:

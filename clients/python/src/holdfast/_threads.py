@@ -90,6 +90,10 @@ class WorkThreadTracker:
         )
         return self._last_result
 
+    def has_confirmed_work(self) -> bool:
+        """Returns whether a thread is known to run a call of the work, as of the last ``find_leftover_work``."""
+        return bool(self.to_thread_call_thread_ids) or self._last_result is LeftoverWork.CONFIRMED
+
     def busy_threads(self) -> dict[int, ThreadCall]:
         if getattr(sys, "_is_gil_enabled", lambda: True)():
             return _stacks.busy_threads()

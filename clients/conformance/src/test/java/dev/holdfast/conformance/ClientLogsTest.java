@@ -1,7 +1,6 @@
 package dev.holdfast.conformance;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.awaitility.Awaitility.await;
 
 import java.util.List;
 import java.util.stream.Stream;
@@ -46,9 +45,6 @@ class ClientLogsTest extends Scenarios {
                 if (behavior.equals("fail")) {
                     awaitLog(process, "the cleanup has gone wrong");
                 }
-                // Until its release, Java cannot tell the interrupt that cancels from its own.
-                String status = each.urlOfA() + "/v1/locks/" + each.lock(kind) + "/status";
-                await().until(() -> !send("GET", status).contains(Long.toString(holder.token())));
                 holder.call().cancel().result();
                 if (behavior.equals("hold")) {
                     assertThat(process.errors())
@@ -59,13 +55,13 @@ class ClientLogsTest extends Scenarios {
         });
     }
 
-    /** The work ignores its cancellation for longer than the pause. */
+    /** The work ignores its cancellation for three seconds, and its client does not exit on an overrun. */
     @Test
     void pausedProcessBlamesItselfAndWarnsOfWorkThatGoesOn() {
         bed.run(each -> {
             Driver process = each.startInA();
             List<Holder> holders = Stream.of("leader", "shards", "key")
-                    .map(kind -> holder(each, process, kind, "3000"))
+                    .map(kind -> holder(each, process, kind, "fenced-3000"))
                     .toList();
 
             process.halt("STOP");

@@ -24,8 +24,8 @@ class LongRoundsOfShardsTest extends Scenarios {
     private static final Duration MIN_TIMEOUT = Duration.ofSeconds(10);
     private static final Duration DEFAULT_TIMEOUT = Duration.ofSeconds(30);
     private static final Pattern WARNING =
-            Pattern.compile("shard (?<shard>\\d) of \\S+: a round has run for (?<age>\\d+) s,"
-                    + " longer than spec.shardHandOverTimeout \\(10 s\\).*nobody else.*two workers.*give the round a timeout"
+            Pattern.compile("shard (?<shard>\\d) of \\S+: a round has run for (?<age>\\d+) s\\."
+                    + ".*nobody else.*give them a timeout"
                     + ".*long rounds: (?<other>\\d) \\(\\d+ s\\)");
 
     @Override
@@ -98,7 +98,7 @@ class LongRoundsOfShardsTest extends Scenarios {
 
     private static List<String> warnings(Driver process) throws IOException {
         return process.errors().stream()
-                .filter(line -> line.contains("shardHandOverTimeout"))
+                .filter(line -> line.contains("a round has run"))
                 .toList();
     }
 }

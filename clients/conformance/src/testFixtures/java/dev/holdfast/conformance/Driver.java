@@ -189,6 +189,14 @@ final class Driver implements AutoCloseable {
         return process.isAlive();
     }
 
+    /** Waits for the exit of the process, and returns its exit code. */
+    int awaitExit() throws InterruptedException {
+        assertThat(process.waitFor(LanguageClients.LONG_TIMEOUT))
+                .as(() -> "the exit of " + describe())
+                .isTrue();
+        return process.exitValue();
+    }
+
     void cancelAll() {
         calls.forEach(Call::cancel);
         calls.forEach(Call::result);

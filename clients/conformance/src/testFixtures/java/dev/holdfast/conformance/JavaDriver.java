@@ -38,7 +38,7 @@ record JavaDriver(Holdfast client, String id, String kind, String lock, Duration
                 Objects.requireNonNull(threads.get(words.get(0))).interrupt();
             } else {
                 var call = new JavaDriver(
-                        client,
+                        words.get(3).startsWith("fenced-") ? Holdfast.connect().exitOnOverrun(false) : client,
                         words.get(0),
                         words.get(1),
                         words.get(2),
@@ -131,6 +131,10 @@ record JavaDriver(Holdfast client, String id, String kind, String lock, Duration
     }
 
     private void work(String behavior, Map<String, Long> tokens, Runnable readValidity) throws InterruptedException {
+        if (behavior.equals("keyed")) {
+            client.withKey("lasting", tokens.toString(), maxWait, _ -> work("hold", tokens, readValidity));
+            return;
+        }
         tokens.forEach((fence, token) -> log("start", fence, token));
         try {
             switch (behavior) {
@@ -150,10 +154,10 @@ record JavaDriver(Holdfast client, String id, String kind, String lock, Duration
             if (behavior.equals("fail")) {
                 throw new ArithmeticException("the cleanup has gone wrong");
             }
-            if (!behavior.matches("(step-)?\\d+")) {
+            if (!behavior.matches("(step-|fenced-)?\\d+")) {
                 throw e;
             }
-            Thread.sleep(Long.parseLong(behavior.replace("step-", "")));
+            Thread.sleep(Long.parseLong(behavior.replaceAll("\\D", "")));
         } finally {
             tokens.forEach((fence, token) -> log("stop", fence, token));
         }

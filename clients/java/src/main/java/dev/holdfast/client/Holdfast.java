@@ -55,6 +55,7 @@ public final class Holdfast implements AutoCloseable {
     private final Set<Lease> openLeases = ConcurrentHashMap.newKeySet();
     private final List<KeyListener> keyListeners = new CopyOnWriteArrayList<>();
     private volatile boolean isClosed;
+    private volatile boolean exitsOnOverrun = true;
 
     Holdfast(Sidecar sidecar) {
         this(sidecar, TimeSource.SYSTEM);
@@ -89,6 +90,26 @@ public final class Holdfast implements AutoCloseable {
      */
     public static Holdfast connect(URI sidecar) {
         return new Holdfast(new HttpSidecar(sidecar));
+    }
+
+    /**
+     * Sets whether the process exits if the work of a leader or a shard overruns, which it does by default. Work
+     * overruns if it still runs at the end of its validity, or one second after its interrupt if that is later. The
+     * client then logs why, and halts the JVM with the exit code 70 and without shutdown hooks. Keys and
+     * {@link InMemoryLocks} never cause an exit.
+     *
+     * <p>Pass false only if all writes of that work are fenced, because it then continues beside the next holder's. The
+     * setting applies to work that starts after this call.
+     *
+     * @return this client
+     */
+    public Holdfast exitOnOverrun(boolean exits) {
+        exitsOnOverrun = exits;
+        return this;
+    }
+
+    boolean exitsOnOverrun() {
+        return exitsOnOverrun && !isInMemory();
     }
 
     /**

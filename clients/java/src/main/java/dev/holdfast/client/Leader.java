@@ -43,14 +43,13 @@ public final class Leader {
     /**
      * Runs work whenever this call leads. Among all processes in all pods that call it, one is the leader.
      *
-     * <p>The thread is interrupted when it must hand over, or has lost the lock. As soon as the work has ended, the
-     * next leader takes over, and this method waits until it leads again. It returns when the work ends by itself, and
-     * throws what the work throws.
+     * <p>The work runs on a thread of its own, which is interrupted when it must hand over, or has lost the lock. As
+     * soon as the work has ended, the next leader takes over, and this method waits until it leads again. It returns
+     * when the work ends by itself, and throws what the work throws. If the work outlives its lease, {@linkplain
+     * Holdfast#exitOnOverrun the process exits}.
      *
-     * <p>A thread has only one interrupt flag. If you interrupt the thread while the client is also interrupting it to
-     * end a term, your interrupt may be mistaken for the client's and be cleared. This method then continues to
-     * campaign. To stop it reliably, call {@link Holdfast#close}.
-     *
+     * @throws InterruptedException if the calling thread is interrupted. The client passes the interrupt on to the
+     *     work, and keeps the lock until the work has ended.
      * @throws HoldfastException if this pod has no such lock of mode Leader
      * @throws IllegalStateException if this client already runs work for this lock
      */
@@ -70,7 +69,7 @@ public final class Leader {
 
     /**
      * Returns how long a hand-over waits for work that is still stopping, as the sidecar has last reported it to {@link #run}.
-     * Without a report, that is 30 seconds. It never blocks.
+     * Ten years stand for no limit, which is also the result without a report. It never blocks.
      */
     public Duration handOverTimeout() {
         return latestWorker.handOverTimeout();
@@ -136,7 +135,8 @@ public final class Leader {
             WorkLogger logger = new WorkLogger(LOG, "the work of " + lock);
             long startedAtNanos = System.nanoTime();
             try {
-                lease.run(work, logger);
+                new LeaderWorkThread<>(lock, lease, work, new WorkWatchdog(logger, holdfast.exitsOnOverrun()))
+                        .runAndAwait();
                 if (System.nanoTime() - startedAtNanos < MIN_EXPECTED_WORK_DURATION.toNanos()
                         && !hasWarnedThatWorkReturnedEarly) {
                     hasWarnedThatWorkReturnedEarly = true;

@@ -15,6 +15,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Future;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
@@ -32,6 +33,9 @@ import org.jspecify.annotations.Nullable;
 public final class Lease implements AutoCloseable {
 
     private static final Logger LOG = System.getLogger(Lease.class.getName());
+
+    /** How long the release of a key waits for its response even if an overrun is near. */
+    private static final Duration MIN_RELEASE_WAIT = Duration.ofMillis(200);
 
     /**
      * Who interrupted the work's thread first, as determined when the work has to stop. It is {@code APPLICATION} if
@@ -89,6 +93,9 @@ public final class Lease implements AutoCloseable {
      * thread's interrupt flag.
      */
     private InterruptSource workThreadInterruptSource = InterruptSource.NOBODY;
+
+    /** Whether work is running whose overrun would exit the process. */
+    private volatile boolean exitsOnOverrun;
 
     private volatile boolean wasGracefulStopRequested;
     private volatile boolean wasLostByFailure;
@@ -239,8 +246,8 @@ public final class Lease implements AutoCloseable {
 
     /**
      * Returns whether the work has to stop, but may finish its current step. That is the case during a graceful
-     * hand-over, which waits for a leader's work for up to {@link Leader#handOverTimeout}. The result turns false
-     * shortly before another process can hold the lock.
+     * hand-over, which waits for the work. The result turns false shortly
+     * before another process can hold the lock.
      */
     public boolean isHandingOver() {
         return !isClosed.get()
@@ -299,7 +306,11 @@ public final class Lease implements AutoCloseable {
      */
     public CompletionStage<String> lost() {
         // Runs callbacks on their own thread, because they may block, and the common pool may be busy.
-        return stopReasonFuture.thenApplyAsync(reason -> reason, next -> new Thread(next, "holdfast-lost").start());
+        return stopReasonFuture.thenApplyAsync(reason -> reason, Lease::runOnNewThread);
+    }
+
+    private static void runOnNewThread(Runnable task) {
+        new Thread(task, "holdfast-lost").start();
     }
 
     /**
@@ -358,7 +369,8 @@ public final class Lease implements AutoCloseable {
         long startedAtNanos = System.nanoTime();
         // The first retry is immediate, because the sidecar may only have closed an idle connection.
         Duration retryDelay = Duration.ZERO;
-        for (long left = validUntilNanos - startedAtNanos; left > 0; left = validUntilNanos - System.nanoTime()) {
+        long untilNanos = releaseDeadlineNanos(startedAtNanos);
+        for (long left = untilNanos - startedAtNanos; left > 0; left = untilNanos - System.nanoTime()) {
             try {
                 // join ignores interrupts, which is intended: an interrupted thread must release its lease too.
                 releaseSender
@@ -385,6 +397,24 @@ public final class Lease implements AutoCloseable {
     }
 
     /**
+     * Returns the {@link System#nanoTime} until which the release waits for the sidecar. The work of a leader or a
+     * shard may be the one that releases a key, so a key waits only until such work must stop. Otherwise an unresponsive
+     * sidecar would make that work overrun.
+     */
+    private long releaseDeadlineNanos(long nowNanos) {
+        long limit = validUntilNanos - nowNanos;
+        if (!initialGrant.leaseId().isEmpty()) {
+            for (Lease other : clientOpenLeases) {
+                if (other.exitsOnOverrun) {
+                    limit = Math.min(
+                            limit, Math.max(other.timeUntilWorkMustStop().toNanos(), MIN_RELEASE_WAIT.toNanos()));
+                }
+            }
+        }
+        return nowNanos + limit;
+    }
+
+    /**
      * Marks the lease as closed, and stops its renewals and deadline checks. Returns false if it was already closed.
      */
     private boolean markClosed() {
@@ -406,14 +436,17 @@ public final class Lease implements AutoCloseable {
      * @throws LeaseLostException if the work had to stop
      */
     <E extends Exception> void run(Work<E> work) throws E {
-        run(work, new WorkLogger(LOG, "the work of " + name));
+        run(work, new WorkWatchdog(new WorkLogger(LOG, "the work of " + name), false));
     }
 
-    <E extends Exception> void run(Work<E> work, WorkLogger logger) throws E {
-        CompletableFuture<Boolean> ended = new CompletableFuture<>();
+    <E extends Exception> void run(Work<E> work, WorkWatchdog watchdog) throws E {
+        CountDownLatch ended = new CountDownLatch(1);
         workThread = Thread.currentThread();
-        lost().thenAccept(reason -> logger.warnIfWorkOutlivesLease(this, reason, ended));
-        stopReasonFuture.thenRun(this::interruptWorkThread);
+        exitsOnOverrun = watchdog.exitsOnOverrun();
+        stopReasonFuture.thenAccept(reason -> {
+            interruptWorkThread();
+            runOnNewThread(() -> watchdog.watch(this, reason, ended));
+        });
         boolean wasInterrupted = false;
         try {
             work.run(this);
@@ -432,7 +465,8 @@ public final class Lease implements AutoCloseable {
             throw e;
         } finally {
             detachWorkThread();
-            ended.complete(true);
+            ended.countDown();
+            exitsOnOverrun = false;
             if (wasInterrupted || stopReasonFuture.isDone()) {
                 threadsRelyingOnValidity.awaitThreadsRelyingOnValidity(validUntilNanos);
             }

@@ -8,12 +8,13 @@ import java.util.TreeMap;
 import java.util.stream.Collectors;
 
 /**
- * Decides when to warn of rounds that outlast the lock's hand-over timeout. A round is one call of the work for one shard.
- * One warning covers all shards, and the interval between warnings doubles, so that work whose rounds are always long does
- * not flood the log. Not thread-safe.
+ * Decides when to warn of rounds that outlast the lock's hand-over timeout, or 30 seconds if it has none. A round is one
+ * call of the work for one shard. One warning covers all shards, and the interval between warnings doubles, so that work
+ * whose rounds are always long does not flood the log. Not thread-safe.
  */
 final class LongRoundWarnings {
 
+    private static final Duration DEFAULT_THRESHOLD = Duration.ofSeconds(30);
     private static final long MAX_WARNING_INTERVAL_NANOS =
             Duration.ofMinutes(10).toNanos();
 
@@ -32,8 +33,11 @@ final class LongRoundWarnings {
      * @param now a reading of {@link System#nanoTime}
      */
     Optional<String> warningIfDue(Map<Integer, Duration> roundDurationsByShard, Duration handOverTimeout, long now) {
+        Duration threshold = handOverTimeout.compareTo(WorkerState.DEFAULT_HAND_OVER_TIMEOUT) < 0
+                ? handOverTimeout
+                : DEFAULT_THRESHOLD;
         Map<Integer, Duration> overdue = new TreeMap<>(roundDurationsByShard);
-        overdue.values().removeIf(age -> age.compareTo(handOverTimeout) <= 0);
+        overdue.values().removeIf(age -> age.compareTo(threshold) <= 0);
         if (overdue.isEmpty() || (warningIntervalNanos > 0 && now - nextWarningAtNanos < 0)) {
             return Optional.empty();
         }
@@ -41,12 +45,12 @@ final class LongRoundWarnings {
             warningIntervalNanos = 0; // No round was overdue for a while, so reset the backoff.
         }
         warningIntervalNanos =
-                Math.min(Math.max(2 * warningIntervalNanos, handOverTimeout.toNanos()), MAX_WARNING_INTERVAL_NANOS);
+                Math.min(Math.max(2 * warningIntervalNanos, threshold.toNanos()), MAX_WARNING_INTERVAL_NANOS);
         nextWarningAtNanos = now + warningIntervalNanos;
-        return Optional.of(formatOverdueRoundsWarning(overdue, handOverTimeout));
+        return Optional.of(formatOverdueRoundsWarning(overdue));
     }
 
-    private String formatOverdueRoundsWarning(Map<Integer, Duration> overdue, Duration handOverTimeout) {
+    private String formatOverdueRoundsWarning(Map<Integer, Duration> overdue) {
         Map.Entry<Integer, Duration> oldest = Collections.max(overdue.entrySet(), Map.Entry.comparingByValue());
         String others = overdue.entrySet().stream()
                 .filter(round -> !round.equals(oldest))
@@ -54,10 +58,8 @@ final class LongRoundWarnings {
                 .collect(Collectors.joining(", "));
         return "shard " + oldest.getKey() + " of " + lock + ": a round has run for "
                 + oldest.getValue().toSeconds()
-                + " s, longer than spec.shardHandOverTimeout (" + handOverTimeout.toSeconds() + " s)."
-                + " While a round hangs, nobody else works on its shard."
-                + " If the shard must move and the round does not stop in time, two workers run at once."
-                + " Raise that field above the longest round, or give the round a timeout."
+                + " s. While a round hangs, nobody else works on its shard, and a hand-over has to wait."
+                + " Keep rounds short, or give them a timeout."
                 + (others.isEmpty() ? "" : " Other shards with long rounds: " + others);
     }
 }

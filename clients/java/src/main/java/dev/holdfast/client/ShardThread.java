@@ -49,9 +49,9 @@ final class ShardThread {
      * Starts the thread, which repeats the work until the shard is lost or handed over or the work throws, and then
      * resigns.
      */
-    void start(ShardWork work, Runnable beforeResigning) {
+    void start(ShardWork work, boolean exitsOnOverrun, Runnable beforeResigning) {
         startThread(() -> {
-            runUnderLease(work);
+            runUnderLease(work, exitsOnOverrun);
             beforeResigning.run();
         });
     }
@@ -79,10 +79,10 @@ final class ShardThread {
         }
     }
 
-    private void runUnderLease(ShardWork work) {
+    private void runUnderLease(ShardWork work, boolean exitsOnOverrun) {
         WorkLogger logger = new WorkLogger(LOG, "the work of shard " + shard.number() + " of " + lock);
         try {
-            lease.run(held -> runRounds(work), logger);
+            lease.run(held -> runRounds(work), new WorkWatchdog(logger, exitsOnOverrun));
         } catch (Exception | Error e) { // Includes errors, because bad input can overflow the work's stack.
             if (e instanceof LeaseLostException lost && lost.lease == lease) {
                 logger.logWhyWorkStopped(lost);

@@ -91,14 +91,15 @@ final class ShardThreadManager {
                 // new work runs. A shard that is already being handed over gets no work either.
                 newShardThread(shardAssignment, assignedShard, sentAtNanos).resignWithoutWork();
             } else if (assignedShard.held().validFor().toNanos() > System.nanoTime() - sentAtNanos) {
-                newShardThread(shardAssignment, assignedShard, sentAtNanos).start(work, beforeResigning);
+                newShardThread(shardAssignment, assignedShard, sentAtNanos)
+                        .start(work, holdfast.exitsOnOverrun(), beforeResigning);
             }
         });
     }
 
     /**
-     * Extends the leases of the shards that this pod keeps, and stops the work of the others. Also warns if a call of
-     * the work has run for longer than the hand-over timeout.
+     * Extends the leases of the shards that this pod keeps, and stops the work of the others. Also warns of long
+     * rounds.
      */
     void updateRunningShards(ShardAssignment shardAssignment, long sentAtNanos) {
         for (ShardThread worker : runningThreads()) {

@@ -48,8 +48,10 @@ public final class ShardedLock {
      * <ul>
      *   <li>A shard's thread is interrupted when the shard is lost or must be handed over. As soon as the work has
      *       ended, the next pod owns it.
-     *   <li>A shard that must move waits for its work until the lock's {@code shardHandOverTimeout}, 30 seconds by
-     *       default. The client logs a warning while one call of the work runs for longer than that.
+     *   <li>A shard that must move waits for its work, unless the lock's {@code shardHandOverTimeout} passes first. The
+     *       client logs a warning while one call of the work runs for longer than that timeout, or than 30 seconds
+     *       if the lock has none.
+     *   <li>If the work outlives its lease, {@linkplain Holdfast#exitOnOverrun the process exits}.
      *   <li>If the work returns while this pod keeps the shard, it runs again after a second.
      *   <li>If the work throws, the client logs that and gives up only this shard. If the shard comes back, its work
      *       starts a second after the failure. That delay doubles with each consecutive failure, up to 30 seconds.

@@ -19,8 +19,8 @@ import java.util.function.Supplier;
  */
 final class WorkerState {
 
-    /** The hand-over timeout that the client assumes until the sidecar has reported one. */
-    static final Duration DEFAULT_HAND_OVER_TIMEOUT = Duration.ofSeconds(30);
+    /** The hand-over timeout of a lock that sets none. Like the sidecar's, it stands for no limit. */
+    static final Duration DEFAULT_HAND_OVER_TIMEOUT = Duration.ofDays(3650);
 
     private static final Duration DEFAULT_LEASE_DURATION = Duration.ofSeconds(10);
 

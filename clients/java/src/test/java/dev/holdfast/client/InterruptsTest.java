@@ -4,7 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.time.Duration;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -45,6 +47,44 @@ class InterruptsTest {
                 .isInstanceOf(InterruptedException.class);
 
         assertThat(terms).hasValue(1);
+    }
+
+    /** As when an executor shuts down while the work flushes in a hand-over. The work swallows both interrupts. */
+    @Test
+    void interruptDuringAHandOverEndsTheLeadersRun() {
+        Thread caller = Thread.currentThread();
+
+        assertThatThrownBy(() -> holdfast.leader("reports").run(lease -> {
+                    if (terms.incrementAndGet() == 1) {
+                        lease.stopGracefully("this pod is handing over");
+                        swallowInterrupt();
+                        caller.interrupt();
+                        swallowInterrupt();
+                    }
+                }))
+                .isInstanceOf(InterruptedException.class);
+
+        assertThat(terms).hasValue(1);
+    }
+
+    @Test
+    void interruptedRunKeepsTheLockUntilItsWorkHasEnded() {
+        Thread caller = Thread.currentThread();
+        AtomicBoolean wasValidAtTheEnd = new AtomicBoolean();
+
+        assertThatThrownBy(() -> holdfast.leader("reports").run(lease -> {
+                    caller.interrupt();
+                    swallowInterrupt();
+                    Thread.sleep(100);
+                    wasValidAtTheEnd.set(lease.isHandingOver());
+                }))
+                .isInstanceOf(InterruptedException.class);
+
+        assertThat(wasValidAtTheEnd).isTrue();
+    }
+
+    private static void swallowInterrupt() {
+        assertThatThrownBy(new CountDownLatch(1)::await).isInstanceOf(InterruptedException.class);
     }
 
     @ParameterizedTest

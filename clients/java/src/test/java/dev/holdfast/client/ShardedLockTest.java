@@ -40,7 +40,7 @@ class ShardedLockTest {
     void start() throws IOException {
         logger.setFilter(entry -> !log.add(entry.getLevel() + " " + entry.getMessage()));
         sidecar = new ScriptedShardSidecar();
-        holdfast = Holdfast.connect(sidecar.address());
+        holdfast = Holdfast.connect(sidecar.address()).exitOnOverrun(false); // Some work here outlives its lease.
     }
 
     @AfterEach

@@ -32,6 +32,9 @@ final class ElectionRunner implements SmartLifecycle {
      */
     private volatile @Nullable Thread lastElectionThread;
 
+    /** The client's thread that runs the current or most recent term, or null. */
+    private volatile @Nullable Thread termThread;
+
     /** The thread that runs {@link TermListener#onRevoked}, or null. */
     private volatile @Nullable Thread onRevokedListenerThread;
 
@@ -121,12 +124,12 @@ final class ElectionRunner implements SmartLifecycle {
     }
 
     /**
-     * Whether the calling thread runs the election, a listener or a {@link LeaderOnly} method. The term cannot end
+     * Whether the calling thread runs the term, a listener or a {@link LeaderOnly} method. The term cannot end
      * until those return, so such a thread would deadlock if it waited for the end.
      */
     private boolean isCalledFromListenerOrLeaderWork() {
         Thread current = Thread.currentThread();
-        return current == lastElectionThread
+        return current == termThread
                 || current == onRevokedListenerThread
                 || listener.isRunningOnCurrentThread()
                 || latestTerm().filter(LeaderTerm::hasActiveRunOnCurrentThread).isPresent();
@@ -167,10 +170,11 @@ final class ElectionRunner implements SmartLifecycle {
     }
 
     private void campaign() {
-        while (electionThread == Thread.currentThread()) {
+        Thread campaignThread = Thread.currentThread();
+        while (electionThread == campaignThread) {
             try {
                 try {
-                    holdfast.leader(lockName).run(this::runTerm);
+                    holdfast.leader(lockName).run(lease -> runTerm(lease, campaignThread));
                 } catch (RuntimeException | Error e) {
                     LOG.log(Level.ERROR, "the election of " + lockName + " failed and starts again", e);
                     Thread.sleep(1000);
@@ -181,10 +185,11 @@ final class ElectionRunner implements SmartLifecycle {
         }
     }
 
-    private void runTerm(Lease lease) throws InterruptedException {
-        if (electionThread != Thread.currentThread()) {
+    private void runTerm(Lease lease, Thread campaignThread) throws InterruptedException {
+        if (electionThread != campaignThread) {
             throw new InterruptedException("the election was stopped");
         }
+        termThread = Thread.currentThread();
         LeaderTerm newTerm = new LeaderTerm(lease, holdfast.leader(lockName));
         TermListener termListener = listenerFactory.apply(newTerm);
         listener = termListener;
