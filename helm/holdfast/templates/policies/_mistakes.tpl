@@ -31,7 +31,7 @@ variables:
   - name: start
     expression: string(variables.annotations[?'holdfast.dev/start'].orValue('Always'))
   - name: onLost
-    expression: string(variables.annotations[?'holdfast.dev/on-lost'].orValue('Continue'))
+    expression: string(variables.annotations[?'holdfast.dev/on-lost'].orValue(''))
   - name: refusals
     expression: "['false', 'disabled', 'no', 'off', '0']"
   - name: optsOut

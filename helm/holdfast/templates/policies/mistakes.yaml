@@ -83,15 +83,20 @@ spec:
       messageExpression: >-
         'pods will be refused: ' + variables.subject + ' has an unknown value in holdfast.dev/start; ' +
         'write Always, Immediately or WhenHeld'
-    - expression: variables.label != 'true' || variables.onLost in ['Continue', 'Stop']
+    {{- $instead := "or remove holdfast.dev/start and holdfast.dev/on-lost, and start the program with: holdfast-run LOCK -- COMMAND" }}
+    - expression: >-
+        variables.mistake != '' || variables.label != 'true' || variables.onLost == 'Stop' ||
+        variables.start != 'WhenHeld' && !('holdfast.dev/on-lost' in variables.annotations)
       messageExpression: >-
-        'pods will be refused: ' + variables.subject + ' has an unknown value in holdfast.dev/on-lost; write Stop or Continue'
+        'pods will be refused: ' + variables.subject + (variables.start == 'WhenHeld'
+          ? ' has holdfast.dev/start: WhenHeld without holdfast.dev/on-lost: Stop; set that in a Job, {{ $instead }}'
+          : ' has an unsupported value in holdfast.dev/on-lost; remove that annotation')
     - expression: >-
         variables.label != 'true' || variables.onLost != 'Stop' ||
         variables.start == 'WhenHeld' && variables.pod.spec.?restartPolicy.orValue('') == 'Never'
       messageExpression: >-
         'pods will be refused: ' + variables.subject + ' has holdfast.dev/on-lost: Stop, ' +
-        'which needs holdfast.dev/start: WhenHeld and restartPolicy: Never'
+        'which needs holdfast.dev/start: WhenHeld and restartPolicy: Never; use a Job, {{ $instead }}'
     - expression: variables.label != 'true' || size(variables.malformed) == 0
       messageExpression: >-
         'pods will be refused: ' + variables.subject + ' has a wrong value in ' + variables.malformed[0] + '; write ' +

@@ -133,7 +133,6 @@ class PodMistakesTest {
     @ParameterizedTest
     @CsvSource(delimiter = '|', quoteCharacter = '`', textBlock = """
                                           |                                                              |
-            holdfast.dev/inject: 'true'   | holdfast.dev/locks: a, holdfast.dev/start: WhenHeld          |
             holdfast.dev/inject: 'true'   | holdfast.dev/locks: a, holdfast.dev/start: WhenHeld, holdfast.dev/on-lost: Stop |
             holdfast.dev/inject: 'true'   | holdfast.dev/locks: a, holdfast.dev/sidecar-port: ' 7070', holdfast.dev/sidecar-health-port: '' |
             holdfast.dev/inject: 'true'   | holdfast.dev/locks: a, holdfast.dev/sidecar-cpu-request: '.5', holdfast.dev/sidecar-cpu-limit: 500m |
@@ -211,15 +210,19 @@ class PodMistakesTest {
                 .singleElement()
                 .asString()
                 .contains("write Always, Immediately or WhenHeld");
-        assertThat(warnings(apply("Job", "", LABEL, LOCKS + ", holdfast.dev/on-lost: Kill")))
+        assertThat(warnings(apply("Job", "", LABEL, LOCKS + ", holdfast.dev/on-lost: Continue")))
                 .singleElement()
                 .asString()
-                .contains("write Stop or Continue");
+                .contains("unsupported value in holdfast.dev/on-lost");
+        assertThat(warnings(apply("Deployment", "", LABEL, LOCKS + ", holdfast.dev/start: WhenHeld")))
+                .singleElement()
+                .asString()
+                .contains("without holdfast.dev/on-lost: Stop", "holdfast-run LOCK -- COMMAND");
         assertThat(warnings(apply(
                         "Deployment", "", LABEL, LOCKS + ", holdfast.dev/start: WhenHeld, holdfast.dev/on-lost: Stop")))
                 .singleElement()
                 .asString()
-                .contains("restartPolicy: Never");
+                .contains("restartPolicy: Never", "holdfast-run LOCK -- COMMAND");
     }
 
     @ParameterizedTest
@@ -321,7 +324,7 @@ class PodMistakesTest {
         assertThat(debug(injected("deployment-pod"), options))
                 .contains("so it takes no lock")
                 .doesNotContain("never start");
-        assertThat(debug(injected("start-when-held"), options)).contains("its containers never start");
+        assertThat(debug(injected("stop-on-loss"), options)).contains("its containers never start");
     }
 
     @Test
@@ -329,7 +332,7 @@ class PodMistakesTest {
         String options = "--profile=general --keep-init-containers=false";
 
         assertThat(debug(injected("deployment-pod"), options)).doesNotContain("holdfast");
-        assertThatThrownBy(() -> debug(injected("start-when-held"), options))
+        assertThatThrownBy(() -> debug(injected("stop-on-loss"), options))
                 .hasMessageContaining("has no sidecar, so it would work without the lock");
     }
 
@@ -364,9 +367,13 @@ class PodMistakesTest {
     @Test
     void aPodThatWantsToBeStoppedNeedsASidecarThatKnowsIt() throws IOException {
         assertThat(warnings(send(injected("stop-on-loss")))).isEmpty();
-        Pod pod = injected("start-when-held");
+        Pod pod = injected("stop-on-loss");
 
-        pod.getMetadata().getAnnotations().put("holdfast.dev/on-lost", "Stop");
+        pod.getSpec()
+                .getInitContainers()
+                .getFirst()
+                .getEnv()
+                .removeIf(it -> it.getName().equals("HOLDFAST_STOP_WITHIN"));
 
         assertThat(refusal(send(pod))).contains("a sidecar that would not stop it");
     }

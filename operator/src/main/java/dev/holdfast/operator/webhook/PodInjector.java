@@ -135,8 +135,7 @@ final class PodInjector {
         List<PatchOperation> patch = new ArrayList<>();
         List<String> warnings = new ArrayList<>(ports.portConflictWarnings(declared));
         // The pod may already have a sidecar. That sidecar keeps its resources, because an autoscaler's webhook may
-        // have chosen them. Only a CPU request that this webhook computed is adjusted. The init container holdfast-wait
-        // is not added to such a pod, because the sidecar's image may be too old to run it.
+        // have chosen them. Only a CPU request that this webhook computed is adjusted.
         Optional<Container> present = SidecarContainer.findIn(pod.getSpec());
         boolean isNew = present.isEmpty();
         boolean isAuto = settings.autoCpu();
@@ -163,6 +162,9 @@ final class PodInjector {
         }
         boolean waits =
                 wait.isPresent() || WaitContainer.existingIndexIn(pod.getSpec()).isPresent();
+        if (start == Start.WhenHeld && settings.addsWaitContainer() && !waits) {
+            throw PodRejections.copyWithoutWaitContainer(locks.getFirst().name());
+        }
         List<Volume> volumes = new ArrayList<>(SidecarVolumes.of(locks, credentials, start));
         if (waits) {
             volumes.add(WaitContainer.startGateVolume());

@@ -119,11 +119,29 @@ final class PodRejections {
     }
 
     /**
-     * Creates the rejection for an unusable {@code holdfast.dev/on-lost} annotation. {@link StopOnLoss} supplies the
-     * reason.
+     * Creates the rejection for a missing or unusable {@code holdfast.dev/on-lost} annotation. {@link StopOnLoss}
+     * supplies the reason.
      */
-    static PodRejectedException badOnLostAnnotation(String why) {
-        return new PodRejectedException(Reason.BAD_ON_LOST, "the annotation holdfast.dev/on-lost is " + why);
+    static PodRejectedException badOnLostAnnotation(String why, String lock) {
+        return new PodRejectedException(
+                Reason.BAD_ON_LOST, "the annotation holdfast.dev/on-lost is " + why + holdfastRunHint(lock));
+    }
+
+    /**
+     * Creates the rejection for a copy of a {@code WhenHeld} pod that has a sidecar but no {@link WaitContainer}. That
+     * container cannot be added, because it relies on a variable of the sidecar.
+     */
+    static PodRejectedException copyWithoutWaitContainer(String lock) {
+        return new PodRejectedException(
+                Reason.BAD_START,
+                "the pod is a copy of a WhenHeld pod without the init container \"holdfast-wait\", so it could start"
+                        + " without its lock; remove the init container \"holdfast\" from the copy"
+                        + holdfastRunHint(lock));
+    }
+
+    private static String holdfastRunHint(String lock) {
+        return ". Or remove holdfast.dev/start and holdfast.dev/on-lost, and start the program with: holdfast-run "
+                + lock + " -- COMMAND (in a Job: holdfast-run --once " + lock + " -- COMMAND)";
     }
 
     /** Creates the rejection for an unusable port annotation. {@link SidecarPorts} supplies the reason. */

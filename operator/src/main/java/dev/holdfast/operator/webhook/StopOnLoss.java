@@ -24,15 +24,14 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Implements {@code holdfast.dev/on-lost: Stop}, which terminates a pod's containers before its lock can be lost.
+ * Every pod with the start policy {@code WhenHeld} needs that annotation. It is not implied, because the last release,
+ * after a rollback, would let a pod without it keep running.
  *
  * <p>Each container gets a liveness probe that calls the sidecar, so the kubelet stops it without needing the API
  * server or the operator. The sidecar is told how long stopping can take, and passes the probe only while its locks
  * remain valid for that long.
  */
 final class StopOnLoss {
-    private static final String ON_LOST_STOP = "Stop";
-    private static final String ON_LOST_CONTINUE = "Continue";
-
     /**
      * The liveness probe's failure threshold. It tolerates five seconds without responses, enough for a sidecar
      * restart.
@@ -84,32 +83,41 @@ final class StopOnLoss {
 
     /** Returns an instance if the pod has {@code holdfast.dev/on-lost: Stop}, and otherwise empty. */
     static Optional<StopOnLoss> of(Pod pod, SidecarPorts ports) {
-        return onLostValue(pod).equals(ON_LOST_STOP)
+        return PodContract.STOP_ON_LOSS.equals(onLostValue(pod))
                 ? Optional.of(new StopOnLoss(pod.getSpec(), ports))
                 : Optional.empty();
     }
 
     /**
-     * Rejects a pod with an unknown {@code holdfast.dev/on-lost} value, or whose containers the kubelet could not stop
-     * in time.
+     * Rejects a {@code WhenHeld} pod without {@code holdfast.dev/on-lost: Stop}, a pod with any other value, and a pod
+     * whose containers the kubelet could not stop in time.
      */
     static void check(Pod pod, Start start, SidecarPorts ports, List<RequestedLock> locks) throws PodRejectedException {
-        String onLostValue = onLostValue(pod);
-        Optional<String> problem = switch (onLostValue) {
-            case ON_LOST_CONTINUE -> Optional.empty();
-            case ON_LOST_STOP ->
+        String remedy =
+                start == Start.WhenHeld ? "set it to Stop, which needs restartPolicy: Never, as in a Job" : "remove it";
+        Optional<String> problem = switch (onLostValue(pod)) {
+            case null ->
+                start == Start.WhenHeld
+                        ? Optional.of(
+                                "missing, so this WhenHeld pod would keep running after losing its lock; " + remedy)
+                        : Optional.empty();
+            case PodContract.STOP_ON_LOSS ->
                 new StopOnLoss(pod.getSpec(), ports)
                         .findIncompatibility(start, locks)
                         .map(why -> "Stop, but " + why);
-            default -> Optional.of('"' + onLostValue + "\"; write Stop or Continue, or leave it out");
+            case "Continue" ->
+                Optional.of("Continue, which is no longer supported, because it let a pod work without its lock; "
+                        + remedy);
+            case String other -> Optional.of('"' + other + "\", but its only value is Stop; " + remedy);
         };
         if (problem.isPresent()) {
-            throw PodRejections.badOnLostAnnotation(problem.get());
+            throw PodRejections.badOnLostAnnotation(
+                    problem.get(), locks.getFirst().name());
         }
     }
 
-    private static String onLostValue(Pod pod) {
-        return pod.getMetadata().getAnnotations().getOrDefault(PodContract.ON_LOST_ANNOTATION, ON_LOST_CONTINUE);
+    private static @Nullable String onLostValue(Pod pod) {
+        return pod.getMetadata().getAnnotations().get(PodContract.ON_LOST_ANNOTATION);
     }
 
     private Optional<String> findIncompatibility(Start start, List<RequestedLock> locks) {

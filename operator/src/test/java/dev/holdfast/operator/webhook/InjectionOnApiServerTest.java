@@ -218,14 +218,16 @@ class InjectionOnApiServerTest {
                                          | cpu: 850m, memory: 1000Mi | limits: {cpu: 900m, memory: 1Gi}           | 50m 24Mi  | 900m 1Gi
                                          | cpu: 850m, memory: 100Mi | requests: {cpu: 860m}, limits: {memory: 1Gi} | 10m 96Mi | 860m 196Mi
             @cpu-request: 300m           | cpu: 850m, memory: 100Mi | limits: {memory: 1Gi}                       | 300m 96Mi | 1150m 196Mi
-            holdfast.dev/start: WhenHeld | cpu: 850m, memory: 100Mi | limits: {memory: 1Gi}                       | 85m 96Mi  | 935m 196Mi
-            holdfast.dev/start: WhenHeld, @memory-request: 160Mi | cpu: 850m, memory: 100Mi | limits: {memory: 1Gi} | 85m 160Mi | 935m 320Mi
+            holdfast.dev/start: WhenHeld, holdfast.dev/on-lost: Stop | cpu: 850m, memory: 100Mi | limits: {memory: 1Gi}                       | 85m 96Mi  | 935m 196Mi
+            holdfast.dev/start: WhenHeld, holdfast.dev/on-lost: Stop, @memory-request: 160Mi | cpu: 850m, memory: 100Mi | limits: {memory: 1Gi} | 85m 160Mi | 935m 320Mi
             """)
     void requestsThatTheApiServerGaveThePodGrowWithTheSidecar(
             @Nullable String annotations, String requests, String whole, String ofSidecar, String ofPod) {
         // Given
-        TestPod given =
-                TestPod.of(annotations, "resources: {requests: {" + requests + "}}", "resources: {" + whole + "}");
+        TestPod given = TestPod.of(
+                annotations,
+                "resources: {requests: {" + requests + "}}",
+                "restartPolicy: Never, terminationGracePeriodSeconds: 5, resources: {" + whole + "}");
 
         // When
         PodSpec pod = create(given.model()).getSpec();

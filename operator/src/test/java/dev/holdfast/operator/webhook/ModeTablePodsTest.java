@@ -26,7 +26,8 @@ class ModeTablePodsTest {
     @ParameterizedTest
     @MethodSource("whenHeld")
     void whenHeldDelaysTheContainersOrIsRejectedWithAdvice(Cell cell) {
-        InjectionDecision decision = decide(cell.column().spec(), WHEN_HELD);
+        String spec = cell.column().spec().replace("{", "{leaseDuration: 80s, ");
+        InjectionDecision decision = decide(spec, WHEN_HELD + ", holdfast.dev/on-lost: Stop");
 
         if (cell.works()) {
             assertThat(patch(decision)).contains("holdfast-wait");
@@ -58,7 +59,7 @@ class ModeTablePodsTest {
                 metadata: {name: own}
                 spec: {external: {endpoints: ["redis:6379"], credentialsSecret: own-login}}
                 """.formatted(spec));
-        Pod pod = TestPod.of(annotation, null, null).model();
+        Pod pod = TestPod.of(annotation, null, "restartPolicy: Never").model();
         return new PodInjector(Scenario.SETTINGS, locks).decide(pod, Scenario.NAMESPACE);
     }
 

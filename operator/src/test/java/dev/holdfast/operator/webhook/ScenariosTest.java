@@ -105,7 +105,7 @@ class ScenariosTest {
     @Test
     void onOpenShiftNoAddedContainerNamesASeccompProfile() {
         // Given
-        Scenario scenario = new Scenario(Scenario.FOLDERS.resolve("start-when-held"));
+        Scenario scenario = new Scenario(Scenario.FOLDERS.resolve("stop-on-loss"));
         var openShift = new AdmissionHandler.ClusterLookup() {
             @Override
             public <T extends HasMetadata> Optional<T> find(Class<T> kind, String namespace, String name) {

@@ -20,7 +20,8 @@ class StopOnLossTest {
 
     @ParameterizedTest
     @CsvSource(delimiter = '|', quoteCharacter = '`', textBlock = """
-            /metadata/annotations | holdfast.dev/on-lost: stop           | is "stop"; write Stop or Continue
+            /metadata/annotations | holdfast.dev/on-lost: stop           | is "stop", but its only value is Stop; set it to Stop
+            /metadata/annotations | holdfast.dev/on-lost: Continue       | is Continue, which is no longer supported
             /metadata/annotations | holdfast.dev/start: Always           | also set holdfast.dev/start: WhenHeld
             /spec                 | restartPolicy: OnFailure             | set restartPolicy: Never
             /spec                 | restartPolicy: Always                | set restartPolicy: Never
@@ -61,8 +62,16 @@ class StopOnLossTest {
         pod.withObject("/spec").remove("terminationGracePeriodSeconds");
 
         assertThat(refusal(pod, ""))
-                .endsWith("to at least 80s, or lower the pod's terminationGracePeriodSeconds from 30"
+                .contains("to at least 80s, or lower the pod's terminationGracePeriodSeconds from 30"
                         + " (with 2, 24s is enough)");
+    }
+
+    @Test
+    void continueIsRefusedAlsoWithoutWhenHeld() {
+        JsonNode always = with(pod, "/metadata/annotations", "holdfast.dev/start: Always");
+
+        assertThat(refusal(with(always, "/metadata/annotations", "holdfast.dev/on-lost: Continue"), ""))
+                .contains("no longer supported", "; remove it");
     }
 
     @Test
@@ -80,10 +89,13 @@ class StopOnLossTest {
 
     @Test
     void aCopyCannotGetTheOptionWithoutANewSidecar() {
-        JsonNode plain = injected(with(pod, "/metadata/annotations", "holdfast.dev/on-lost: Continue"), "");
+        JsonNode always = with(pod, "/metadata/annotations", "holdfast.dev/start: Always");
+        always.withObject("/metadata/annotations").remove("holdfast.dev/on-lost");
+        JsonNode plain = injected(always, "");
         assertThat(plain.toString()).doesNotContain("/heldz", "HOLDFAST_STOP_WITHIN");
 
-        assertThat(refusal(with(plain, "/metadata/annotations", "holdfast.dev/on-lost: Stop"), LONG_LEASE))
+        String annotations = "{holdfast.dev/start: WhenHeld, holdfast.dev/on-lost: Stop}";
+        assertThat(refusal(with(plain, "/metadata/annotations", annotations), LONG_LEASE))
                 .contains("remove the init container \"holdfast\"");
     }
 
@@ -112,7 +124,9 @@ class StopOnLossTest {
     private static String refusal(JsonNode pod, String lock) {
         JsonNode response = review(pod, lock);
         assertThat(response.at("/auditAnnotations/decision").asText()).isEqualTo("deny bad-on-lost");
-        return Objects.requireNonNull(response.at("/status/message").asText());
+        String message = Objects.requireNonNull(response.at("/status/message").asText());
+        assertThat(message).contains("holdfast-run nightly -- COMMAND");
+        return message;
     }
 
     private static JsonNode review(JsonNode pod, String lock) {

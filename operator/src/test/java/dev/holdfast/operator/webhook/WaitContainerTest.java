@@ -14,9 +14,9 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** The scenario start-when-held shows the whole pod. */
+/** The scenario stop-on-loss shows the whole pod. */
 class WaitContainerTest {
-    private static final Scenario WHEN_HELD = new Scenario(Scenario.FOLDERS.resolve("start-when-held"));
+    private static final Scenario WHEN_HELD = new Scenario(Scenario.FOLDERS.resolve("stop-on-loss"));
 
     private static List<String> initContainers(JsonNode pod) {
         return pod.at("/spec/initContainers")
@@ -25,7 +25,7 @@ class WaitContainerTest {
                 .toList();
     }
 
-    private static JsonNode injectedWithoutIt() {
+    private static JsonNode reviewWithoutIt(JsonNode pod) {
         InjectionSettings usual = Scenario.SETTINGS;
         var settings = new InjectionSettings(
                 "sidecar:older",
@@ -39,27 +39,28 @@ class WaitContainerTest {
                 false,
                 List.of());
         var handler = new AdmissionHandler(settings, WHEN_HELD.locks(), (_, _) -> {});
-        JsonNode pod = WHEN_HELD.pod();
-        return AdmissionReviews.patched(
-                pod,
-                AdmissionReviews.response(
-                        handler.handle(AdmissionReviews.bytes(AdmissionReviews.of(pod, Scenario.NAMESPACE)))
-                                .body()));
+        return AdmissionReviews.response(
+                handler.handle(AdmissionReviews.bytes(AdmissionReviews.of(pod, Scenario.NAMESPACE)))
+                        .body());
     }
 
     @Test
-    void anOlderImageGetsNoneAlsoInACopy() {
-        JsonNode pod = injectedWithoutIt();
+    void aPodAndItsCopyMayLackItOnlyWhileItIsSwitchedOff() {
+        JsonNode pod = AdmissionReviews.patched(WHEN_HELD.pod(), reviewWithoutIt(WHEN_HELD.pod()));
 
         assertThat(initContainers(pod)).containsExactly("holdfast");
         assertThat(pod.toString()).doesNotContain("may-start");
-        assertThat(WHEN_HELD.review(pod).has("patch")).isFalse();
+        assertThat(reviewWithoutIt(pod).at("/auditAnnotations/decision").asText())
+                .isEqualTo("skip already-injected");
+        assertThat(WHEN_HELD.review(pod).at("/status/message").asText())
+                .contains("without the init container \"holdfast-wait\"", "holdfast-run nightly -- COMMAND");
     }
 
     @Test
     void aCopyOfABlockedPodWithoutItsSidecarGetsANewOneAndMayStart() {
         JsonNode copy = WHEN_HELD.mutatedPod();
         ((ArrayNode) copy.at("/spec/initContainers")).remove(0);
+        ((ObjectNode) copy.at("/spec/containers/0")).remove("livenessProbe"); // It has the former port.
         copy.withObject("/metadata/annotations")
                 .put("holdfast.dev/may-start", "")
                 .put("holdfast.dev/sidecar-health-port", "9000");

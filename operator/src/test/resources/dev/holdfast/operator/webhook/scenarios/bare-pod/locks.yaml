@@ -4,5 +4,5 @@ metadata:
   name: payments
 spec:
   mode: Leader
-  leaseDuration: 10s
+  leaseDuration: 30s
   lockDelay: 0s

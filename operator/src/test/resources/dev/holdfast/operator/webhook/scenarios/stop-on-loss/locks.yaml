@@ -3,4 +3,4 @@ kind: DistributedLock
 metadata:
   name: nightly
 spec:
-  leaseDuration: 30s
+  leaseDuration: 60s
