@@ -45,6 +45,7 @@ WITHOUT_GUARDED_WORK = [
     Exemption("docs/http-api.md", "curl ", f"{ONE_REQUEST} HttpApiPageTest runs it."),
     Exemption("docs/first-steps.md", "curl ", f"{ONE_REQUEST} TutorialTest runs it."),
     Exemption("docs/traffic.md", "/resign", f"{ONE_REQUEST} TrafficPageE2eTest runs it."),
+    Exemption("docs/upgrade.md", "holdfast.dev/start", "It only lists workloads."),
     Exemption("docs/applications.md", "./holdfast local --listen", ONE_REQUEST),
     Exemption("examples/*/README.md", "/resign", ONE_REQUEST),
     Exemption("examples/keyed-mutex/README.md", "./holdfast local", ONE_REQUEST),

@@ -24,6 +24,7 @@ import io.fabric8.kubernetes.client.dsl.base.PatchType;
 import java.nio.file.Path;
 import java.time.ZoneOffset;
 import java.time.ZonedDateTime;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -38,8 +39,9 @@ import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Helm, the operator and the rollback policy refuse to run this version beside one before the last release. The checks
- * look at the whole cluster, so this class has an API server of its own.
+ * Helm, the operator and the rollback policy refuse to run this version beside one before the last release, and
+ * Helm refuses to leave workloads without pods. The checks look at the whole cluster, so this class has an API server of
+ * its own.
  */
 @Tag("thorough")
 @ExtendWith(RealApiServer.class)
@@ -52,6 +54,9 @@ class OlderVersionsTest {
     /** The sidecar's image in the pods of {@link TestPods}. */
     private static final String IMAGE = "sidecar";
 
+    private static final String WHEN_HELD = "holdfast.dev/start: WhenHeld";
+
+    private final List<HasMetadata> workloads = new ArrayList<>();
     private ApiServer server;
     private KubernetesClient client;
     private TestNamespace team;
@@ -78,6 +83,9 @@ class OlderVersionsTest {
         client.admissionRegistration().v1().validatingAdmissionPolicyBindings().delete();
         client.admissionRegistration().v1().validatingAdmissionPolicies().delete();
         stopPods();
+        workloads.forEach(
+                workload -> client.resource(workload).withGracePeriod(0).delete());
+        workloads.clear();
         client.apps().deployments().inNamespace(Chart.NAMESPACE).delete();
         client.leases().inNamespace(Chart.NAMESPACE).delete();
         client.resources(RedisNodeSet.class).inNamespace(Chart.NAMESPACE).delete();
@@ -155,6 +163,73 @@ class OlderVersionsTest {
     }
 
     @Test
+    void helmNamesEachWorkloadWhosePodsWouldBeRefused() {
+        install(FORMAT_7, IMAGE);
+        for (String kind : List.of("Deployment", "StatefulSet", "ReplicaSet")) {
+            createWorkload("apps/v1", kind, "name: idle", "replicas: 0, " + selectedTemplate(WHEN_HELD));
+        }
+        createWorkload("apps/v1", "DaemonSet", "name: agent", selectedTemplate("holdfast.dev/on-lost: Continue"));
+        createWorkload(
+                "batch/v1",
+                "CronJob",
+                "name: nightly",
+                "schedule: '@daily', suspend: true, jobTemplate: {spec: {" + template(WHEN_HELD, "Never") + "}}");
+        createWorkload(
+                "batch/v1", "Job", "name: once", template(WHEN_HELD + ", holdfast.dev/on-lost: Continue", "Never"));
+        createWorkload(
+                "apps/v1",
+                "ReplicaSet",
+                "name: canary-1, " + controller("argoproj.io/v1alpha1", "Rollout", "canary"),
+                selectedTemplate(WHEN_HELD));
+        createWhenHeldPod("db-0", controller("apps.kruise.io/v1beta1", "StatefulSet", "db"));
+        createWhenHeldPod("db-1", controller("apps.kruise.io/v1beta1", "StatefulSet", "db"));
+
+        assertThatThrownBy(() -> helm(Map.of()))
+                .hasMessageContaining(
+                        ": CronJob team/nightly, DaemonSet team/agent, Deployment team/idle, Job team/once,"
+                                + " ReplicaSet team/idle, Rollout team/canary, StatefulSet team/db, StatefulSet team/idle;")
+                .hasMessageContaining("holdfast-run LOCK -- COMMAND");
+        assertHelmAccepts(Map.of("watchNamespaces[0]", "other"));
+
+        applyAsHelm(Chart.deployment());
+        assertHelmAccepts(Map.of());
+    }
+
+    @Test
+    void helmAcceptsWhatCreatesNoRefusedPod() {
+        install(FORMAT_7, IMAGE);
+        createWorkload("batch/v1", "Job", "name: stops", template(WHEN_HELD + ", holdfast.dev/on-lost: Stop", "Never"));
+        client.resource(createWorkload("batch/v1", "Job", "name: done", template(WHEN_HELD, "Never")))
+                .subresource("status")
+                .patch(PatchContext.of(PatchType.JSON_MERGE), """
+                        {"status": {"startTime": "2026-01-01T00:00:00Z", "completionTime": "2026-01-01T00:01:00Z",
+                          "conditions": [{"type": "SuccessCriteriaMet", "status": "True"}, {"type": "Complete", "status": "True"}]}}""");
+        createWorkload(
+                "apps/v1",
+                "Deployment",
+                "name: opted-out",
+                selectedTemplate(WHEN_HELD).replace("'true'", "'false'"));
+        createWorkload("apps/v1", "Deployment", "name: fixed", selectedTemplate(""));
+        createWorkload(
+                "apps/v1",
+                "ReplicaSet",
+                "name: fixed-1, " + controller("apps/v1", "Deployment", "fixed"),
+                selectedTemplate(WHEN_HELD));
+        createWorkload(
+                "apps/v1",
+                "ReplicaSet",
+                "name: canary-1, " + controller("argoproj.io/v1alpha1", "Rollout", "canary"),
+                "replicas: 0, " + selectedTemplate(WHEN_HELD));
+        createWhenHeldPod("fixed-1-a", controller("apps/v1", "ReplicaSet", "fixed-1"));
+        createWhenHeldPod("bare", "");
+        client.resource(createWhenHeldPod("step", controller("argoproj.io/v1alpha1", "Workflow", "ended")))
+                .subresource("status")
+                .patch(PatchContext.of(PatchType.JSON_MERGE), "{\"status\":{\"phase\":\"Succeeded\"}}");
+
+        assertHelmAccepts(Map.of());
+    }
+
+    @Test
     void operatorWaitsUntilNoPodUsesAVersionWithoutARecord() throws Exception {
         install(FORMAT_7, IMAGE);
         leaveElectionLease();
@@ -209,6 +284,46 @@ class OlderVersionsTest {
         for (HasMetadata last : List.of(lockDefinition(FORMAT_7), deployment(FORMAT_7, "sidecar:7"))) {
             assertThatCode(() -> dryRun(last)).doesNotThrowAnyException();
         }
+    }
+
+    /** The last two arguments are fields in YAML's flow style. */
+    private HasMetadata createWorkload(String apiVersion, String kind, String metadata, String spec) {
+        HasMetadata workload =
+                client.resource("""
+                        apiVersion: %s
+                        kind: %s
+                        metadata: {namespace: team, %s}
+                        spec: {%s}
+                        """.formatted(apiVersion, kind, metadata, spec)).create();
+        workloads.add(workload);
+        return workload;
+    }
+
+    private HasMetadata createWhenHeldPod(String name, String controller) {
+        return createWorkload(
+                "v1",
+                "Pod",
+                "name: " + name + ", " + podMetadata(WHEN_HELD) + ", " + controller,
+                "containers: [{name: app, image: app}]");
+    }
+
+    private static String selectedTemplate(String annotations) {
+        return "selector: {matchLabels: {app: a}}, " + template(annotations, "Always");
+    }
+
+    private static String template(String annotations, String restartPolicy) {
+        return "template: {metadata: {%s}, spec: {restartPolicy: %s, containers: [{name: app, image: app}]}}"
+                .formatted(podMetadata(annotations), restartPolicy);
+    }
+
+    private static String podMetadata(String annotations) {
+        return "labels: {app: a, holdfast.dev/inject: 'true'}, annotations: {holdfast.dev/locks: web, %s}"
+                .formatted(annotations);
+    }
+
+    private static String controller(String apiVersion, String kind, String name) {
+        return "ownerReferences: [{apiVersion: %s, kind: %s, name: %s, uid: u, controller: true}]"
+                .formatted(apiVersion, kind, name);
     }
 
     private void dryRun(HasMetadata object) {
