@@ -180,14 +180,6 @@ final class ServedLeader implements ServedLock {
         election.handOver(request.token(), successor);
     }
 
-    /**
-     * Gives the pod that the request names the first chance at the lock when this pod's term ends, for any reason. It
-     * does not start a hand-over. Does nothing unless this pod leads with the request's fencing token.
-     */
-    void setPreferredSuccessor(ResignRequest request) {
-        election.nameSuccessor(request.token(), qualifySuccessorWithCluster(request));
-    }
-
     private String qualifySuccessorWithCluster(ResignRequest request) {
         return config.multiClusterSharing()
                 .map(sharing -> sharing.successor(request.successor()))

@@ -166,10 +166,6 @@ record ServedLocks(List<ServedLock> all, Map<String, Redlock> enginesByNodeSetUi
         findLeaderLock(name).ifPresent(lock -> lock.handOver(request));
     }
 
-    void setPreferredSuccessor(String name, ResignRequest request) {
-        findLeaderLock(name).ifPresent(lock -> lock.setPreferredSuccessor(request));
-    }
-
     private Optional<ServedLeader> findLeaderLock(String name) {
         return ofType(ServedLeader.class)
                 .filter(lock -> lock.name().equals(name))

@@ -110,17 +110,6 @@ public final class SidecarMain {
     private final PodWatch podWatch;
     private final ConfigWatch configWatch;
 
-    /**
-     * The sidecar's HTTP server, if it must delay the hand-overs that the operator requests; empty if they start at
-     * once. The server delays a hand-over until the application polls the lock or follows its events, and so would
-     * notice losing the lock.
-     *
-     * <p>The delay applies to a pod with the start policy {@code WhenHeld} and without {@code holdfast.dev/on-lost:
-     * Stop}. The containers of such a pod keep running without the lock, so only the application itself can stop its
-     * work.
-     */
-    private volatile Optional<ApiServer> httpServerThatDelaysHandOvers = Optional.empty();
-
     private SidecarMain(SidecarConfig config, PreboundSocketTransport sockets) {
         this.config = config;
         this.startPolicy = StartPolicy.of(config.startMode(), System.getenv());
@@ -313,9 +302,6 @@ public final class SidecarMain {
     private void serve() throws InterruptedException {
         savedState.resume(() -> locks.resumeSavedLeases(metrics));
         ApiServer api = createApiServer().onApplicationRequest(podWatch::onApplicationActivity);
-        if (startPolicy.delaysHandOverUntilApplicationWatchesLock()) {
-            httpServerThatDelaysHandOvers = Optional.of(api);
-        }
         HealthServer health = createHealthServer()
                 .onPreStopHook(podTermination::onPreStopHook)
                 .exposeClusterHolderRoute(api);
@@ -400,16 +386,13 @@ public final class SidecarMain {
     }
 
     private void onHandOverRequest(String lock, ResignRequest request) {
-        httpServerThatDelaysHandOvers.ifPresentOrElse(
-                api -> {
-                    log.atInfo()
-                            .addKeyValue("lock", lock)
-                            .log(
-                                    "with WhenHeld, the hand-over waits until the application asks for the lock, or the pod ends");
-                    locks.setPreferredSuccessor(lock, request);
-                    api.runWhenApplicationWatches(lock, () -> locks.handOver(lock, request));
-                },
-                () -> locks.handOver(lock, request));
+        if (startPolicy.mayHandOverOnRequest()) {
+            locks.handOver(lock, request);
+        } else {
+            log.atWarn()
+                    .addKeyValue("lock", lock)
+                    .log("hand-over refused, because this WhenHeld pod lacks on-lost: Stop; delete the pod instead");
+        }
     }
 
     private void onCpuStarvationChanged(boolean isStarved) {

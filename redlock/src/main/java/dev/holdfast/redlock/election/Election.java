@@ -323,16 +323,6 @@ public final class Election implements AutoCloseable {
         return state.handOverTimeout.get(isSupervised());
     }
 
-    /**
-     * Names the process that gets the first chance at the lock when the term with this fencing token ends. It does not
-     * begin a hand-over, and never blocks.
-     *
-     * @hidden
-     */
-    public void nameSuccessor(long token, String successor) {
-        driver.submit(() -> state.nameSuccessor(token, successor));
-    }
-
     /** The remaining validity that has been granted to the application. Zero if this process does not lead. */
     public Duration promisedFor() {
         return heldLease().map(Lease::promisedFor).orElse(Duration.ZERO);

@@ -392,13 +392,6 @@ class ElectionState {
         }
     }
 
-    void nameSuccessor(long token, String successor) {
-        Term term = phase.term();
-        if (term != null && isLeadingWithToken(token)) {
-            term.nameSuccessor(successor);
-        }
-    }
-
     /**
      * Begins a hand-over. If one is already in progress, only merges the arguments into it, see
      * {@link Term#requestEnd}. Returns whether this process leads.

@@ -188,17 +188,6 @@ public final class ApiServer {
         return this;
     }
 
-    /**
-     * Runs an action once the application is known to watch a Leader lock, so that it would notice losing it. If the
-     * application has an event stream or a long poll open, the action runs immediately. Otherwise it runs at the
-     * application's next request for the lock. A new action replaces a pending one. The action may run on any thread,
-     * and must not block.
-     */
-    public void runWhenApplicationWatches(String lock, Runnable action) {
-        Optional.ofNullable(locks.leaderLocksByName().get(lock))
-                .ifPresent(leader -> leader.eventDispatcher().runWhenApplicationWatches(action));
-    }
-
     /** Returns the current number of long polls and event streams. Thread-safe. */
     int waitingCallCount() {
         return connectionLimiter.waitingCallCount();

@@ -40,10 +40,7 @@ final class LeaderElectorRoutes {
     private Consumer<Call> withFirstLock(BiConsumer<Call, LeaderLock> action) {
         return call -> {
             RequestParams.parseQuery(call);
-            firstLeaderLock.ifPresent(lock -> {
-                lock.eventDispatcher().onApplicationRequest();
-                lock.workers().recordRequestWithoutWorkerId(call);
-            });
+            firstLeaderLock.ifPresent(lock -> lock.workers().recordRequestWithoutWorkerId(call));
             firstLeaderLock.ifPresentOrElse(
                     lock -> action.accept(call, lock),
                     () -> call.reject(Problem.notFound("this pod has no lock of mode Leader; see /v1/locks")));

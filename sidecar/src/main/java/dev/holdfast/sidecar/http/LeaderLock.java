@@ -31,7 +31,6 @@ record LeaderLock(
      * @param isSingleTermRun whether the worker is {@code holdfast-run --once}, which exits after one term
      */
     WorkerCoordinator.PollResponse poll(String worker, Set<Long> tokens, boolean isSingleTermRun) {
-        eventDispatcher.onApplicationRequest();
         return workers.coordinator()
                 .poll(new WorkerCoordinator.PollRequest(worker, tokens, tokens.isEmpty(), isSingleTermRun));
     }

@@ -69,7 +69,6 @@ final class LeaderRoutes {
             LeaderLock leader = locks.leaderLocksByName().get(name);
             Mutex mutex = locks.mutexesByName().get(name);
             if (leader != null) {
-                leader.eventDispatcher().onApplicationRequest();
                 states.add(LockState.renderAndGrantValidity(leader));
             } else if (mutex != null) {
                 states.add(LockState.render(mutex));
@@ -180,7 +179,6 @@ final class LeaderRoutes {
 
     private static void respondToPoll(Call call, LeaderLock lock, ToIntFunction<Leadership> status) {
         if (call.workerHeaders().isEmpty()) {
-            lock.eventDispatcher().onApplicationRequest();
             lock.workers().recordRequestWithoutWorkerId(call);
         }
         Optional<WorkerCoordinator.PollResponse> polled = call.workerHeaders()
@@ -235,10 +233,6 @@ final class LeaderRoutes {
     private static void handleEvents(Call call, LeaderLock lock) {
         RequestParams.parseQuery(call);
         if (call.workerHeaders().isPresent()) {
-            // Register a listener that does nothing, so that this stream counts as watching the lock. With the start
-            // policy WhenHeld, a hand-over that the operator requests may be delayed until the application watches the
-            // lock, and so would notice losing it.
-            lock.eventDispatcher().listen(call, () -> {});
             lock.workers()
                     .serveDedicatedWorkerEventStream(
                             call, call.workerHeaders().get().id());

@@ -63,11 +63,7 @@ final class ProcessStream implements EventStream.Source {
             }
             Consumer<DisconnectCause> disconnect =
                     lock.workers().connectViaProcessStream(worker, () -> requestPoll(name));
-            // Register a listener that does nothing, so that this stream counts as watching the lock. With the start
-            // policy WhenHeld, a hand-over that the operator requests may be delayed until the application watches the
-            // lock, and so would notice losing it.
-            Runnable stopListening = lock.eventDispatcher().listenUntilStopped(call, () -> {});
-            workersByLock.put(name, new AttachedWorker(worker, disconnect.andThen(_ -> stopListening.run())));
+            workersByLock.put(name, new AttachedWorker(worker, disconnect));
         }
         lock.workers().closeDedicatedWorkerEventStream(worker);
     }

@@ -72,8 +72,8 @@ record StartAlways() implements StartPolicy {
     }
 
     @Override
-    public boolean delaysHandOverUntilApplicationWatchesLock() {
-        return false;
+    public boolean mayHandOverOnRequest() {
+        return true;
     }
 
     @Override

@@ -88,10 +88,10 @@ public sealed interface StartPolicy permits StartAlways, StartWhenHeld {
     WorkerCoordinator.LockKind leaderLockKind();
 
     /**
-     * Whether a hand-over requested by the operator must wait until the application shows that it would notice the
-     * loss, by requesting the lock or following its events.
+     * Whether the sidecar follows hand-over requests. False if the containers would keep running without the lock, as
+     * in a {@code WhenHeld} pod without {@code holdfast.dev/on-lost: Stop}, which only the last release admits.
      */
-    boolean delaysHandOverUntilApplicationWatchesLock();
+    boolean mayHandOverOnRequest();
 
     /**
      * Whether the application may work without polling the sidecar. If so, it is only certain to have stopped once the

@@ -108,8 +108,8 @@ record StartWhenHeld(boolean stopsContainersOnLockLoss, boolean wasApplicationSt
     }
 
     @Override
-    public boolean delaysHandOverUntilApplicationWatchesLock() {
-        return !stopsContainersOnLockLoss;
+    public boolean mayHandOverOnRequest() {
+        return stopsContainersOnLockLoss;
     }
 
     @Override

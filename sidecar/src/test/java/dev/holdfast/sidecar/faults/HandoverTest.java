@@ -87,7 +87,7 @@ class HandoverTest {
     }
 
     @Test
-    void podThatStartedWhenHeldHandsOverOnlyWhenItsApplicationAsks() throws Exception {
+    void whenHeldPodThatNothingWouldStopRefusesToHandOver() throws Exception {
         try (SidecarProcess a = new SidecarProcess(
                 "pod-a",
                 "payments",
@@ -99,12 +99,9 @@ class HandoverTest {
             long token = a.await(PATIENCE, state -> state.getBoolean("held")).getLong("fencingToken");
             try (SidecarProcess b = following(sidecar("pod-b"), "pod-a")) {
                 a.annotate("payments", token + " pod-b");
-                await().during(LEASE).atMost(PATIENCE).until(() -> !b.isHolder());
-                assertThat(a.log()).contains("the hand-over waits").doesNotContain("HANDED_OVER");
 
-                a.state();
-
-                b.await(PATIENCE, state -> state.getBoolean("held"));
+                await().atMost(PATIENCE).until(() -> a.log().contains("hand-over refused"));
+                await().during(LEASE).atMost(PATIENCE).until(() -> a.isHolder() && !b.isHolder());
             }
         }
     }

@@ -14,7 +14,6 @@ import io.vertx.core.json.JsonObject;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
-import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -213,21 +212,6 @@ class ProcessRoutesTest {
                             .getMap())
                     .containsEntry("fencingToken", token)
                     .containsEntry("handingOver", true);
-        }
-    }
-
-    @Test
-    void workerThatUsesTheConnectionFollowsItsLock() throws Exception {
-        try (Pod pod = new Pod(LONG);
-                DedicatedConnection _ = pod.connect()) {
-            pod.lead();
-            pod.send(poll(pod.first, "a").put("ended", true));
-            AtomicInteger observed = new AtomicInteger();
-
-            pod.api.runWhenApplicationWatches(pod.first, () -> observed.addAndGet(1));
-            pod.api.runWhenApplicationWatches(pod.second, () -> observed.addAndGet(2));
-
-            assertThat(observed).hasValue(2);
         }
     }
 

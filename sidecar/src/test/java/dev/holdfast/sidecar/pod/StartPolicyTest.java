@@ -41,7 +41,7 @@ class StartPolicyTest {
         assertThat(policy.startupBlockReason(NO_LOCKS, Optional::empty)).isEmpty();
         assertThat(policy.startupBlockReason(Optional.empty(), () -> NO_QUORUM)).isEqualTo(NO_QUORUM);
         assertThat(policy.isStartupFailure(new ConnectException())).isFalse();
-        assertThat(policy.delaysHandOverUntilApplicationWatchesLock()).isFalse();
+        assertThat(policy.mayHandOverOnRequest()).isTrue();
     }
 
     @Test
@@ -58,11 +58,11 @@ class StartPolicyTest {
     }
 
     @Test
-    void withWhenHeldAHandOverWaitsUnlessTheKubeletStopsTheContainers() {
-        assertThat(whenHeld.delaysHandOverUntilApplicationWatchesLock()).isTrue();
+    void withWhenHeldAHandOverIsRefusedUnlessTheKubeletStopsTheContainers() {
+        assertThat(whenHeld.mayHandOverOnRequest()).isFalse();
         assertThat(StartPolicy.of(Start.WhenHeld, Map.of(SidecarVariables.STOP_WITHIN, "15s"))
-                        .delaysHandOverUntilApplicationWatchesLock())
-                .isFalse();
+                        .mayHandOverOnRequest())
+                .isTrue();
     }
 
     /** Kubernetes would restart the containers of a pod with WhenHeld, although the pod had given its locks away. */
