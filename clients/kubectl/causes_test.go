@@ -62,7 +62,7 @@ func redisNodeScenario(reason string) troubleScenario {
 func eventScenario(needsPerson bool, name, uid string) troubleScenario {
 	return troubleScenario{needsPerson, func(t *testing.T, reason string) string {
 		about := object{"namespace": "shop", "name": "pay", "uid": uid}
-		newMock(t, name).on("list events*", listOf(object{"involvedObject": about, "related": object{"name": "pay-a"}, "reason": reason, "message": operatorMessage}))
+		newMock(t, name).on("list events*", listOf(object{"involvedObject": about, "reason": reason, "message": operatorMessage}))
 		return operatorMessage
 	}}
 }
@@ -135,7 +135,7 @@ var troubleScenarios = map[string]troubleScenario{
 	"HandOverDelayed":                                     lockConditionScenario(true, healthyExample, "True", "Degraded"),
 	"HolderIdle|NoHealthyPod|TargetPortMissing":           lockConditionScenario(true, healthyExample, "True", "Degraded"),
 
-	"RunsWithoutLock|HolderNotRunning":                  lockConditionScenario(true, healthyExample, "True", "Degraded"),
+	"HolderNotRunning": lockConditionScenario(true, healthyExample, "True", "Degraded"),
 	"Suspending|HandingOver|LeaseExpiring|PodKeepsLock": lockConditionScenario(true, "a pod still holds a lock that should pause", "False", "Suspended"),
 	"NoStandby": lockConditionScenario(true, active, "False", "StandbyReady"),
 	"HandOverRequested|HandOverFailed|UnknownCluster":         lockConditionScenario(false, active, "False", "HandedOver"),
@@ -145,7 +145,6 @@ var troubleScenarios = map[string]troubleScenario{
 	"Replacing|ChangingPassword":                              nodeSetConditionScenario(false, "UpToDate"),
 	"NodesFull|TooManyConnections|TooManyPods":                nodeSetConditionScenario(true, "CapacitySufficient"),
 	"NodeSilent|CredentialsUnusable":                          nodeSetConditionScenario(true, "LocalNodeReady"),
-	"RolloutBlocked":                                          eventScenario(true, healthyExample, "u1"),
 	"SuspensionBroken":                                        eventScenario(false, paused, "u1"),
 	"AuthorityExpiring":                                       eventScenario(false, healthyExample, ""),
 	"ConfigurationRefused":                                    nodeSetConditionScenario(true, "Configured"),

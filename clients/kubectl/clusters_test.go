@@ -134,13 +134,12 @@ func TestHandOverToAClusterFails(t *testing.T) {
 	}
 }
 
-func TestUnguardedHolderIsAskedOnlyWithConsent(t *testing.T) {
+func TestHolderThatWouldRunOnIsNotMovedToAnotherCluster(t *testing.T) {
 	_, pods := loadExample(t, active)
 	pods = withJSONReplacements(pods, `"image":"v2"`, `"image":"v2","env":[{"name":"HOLDFAST_START","value":"WhenHeld"}]`)
 	f := newMock(t, active).on("list pods*", listOf(pods...)).on("patch*", object{}).on(rereadLock, lockWithHandOverRequest(t, passive, toFra, toFra, "HandedOver"))
-	assertRun(t, "hand-over pay --to-cluster fra", 1, "add --accept unguarded")
-	assertRun(t, "hand-over pay --to-cluster fra --accept unguarded", 0, "pay-a.fra holds pay in cluster fra")
-	f.expectCalls("patch", handOverAnnotationPatch(toFra), resignAnnotationPatch("pay-a", `"1798800000000005 .fra"`), resignAnnotationPatch("pay-a", "null"))
+	assertRun(t, "hand-over pay --to-cluster fra", 1, "Delete the pod instead")
+	f.expectCalls("patch")
 }
 
 func TestRefusalsAcrossClustersChangeNothing(t *testing.T) {
@@ -153,7 +152,6 @@ func TestRefusalsAcrossClustersChangeNothing(t *testing.T) {
 		{"the namesake of a holder elsewhere has an old report", "hand-over pay", 1, "pay-a.fra holds pay in cluster fra, and this is cluster dub"},
 		{passive, "hand-over pay --to-cluster fra", 0, "pay-a.fra holds pay in cluster fra already."},
 		{passive, "hand-over pay --to-cluster dbu", 1, `pay has no cluster "dbu"; did you mean dub?`},
-		{passive, "hand-over pay --to-cluster dub --accept unguarded", 1, "with the --context of cluster fra"},
 		{active, "hand-over pay pay-b.fra", 1, "run kubectl holdfast hand-over shop/pay --to-cluster fra"},
 		{"only another cluster can take over", "hand-over pay", 1, "run kubectl holdfast hand-over shop/pay --to-cluster fra"},
 		{"a cluster has no candidate", "hand-over pay --to-cluster fra", 1, "no pod of cluster fra can take pay over"},

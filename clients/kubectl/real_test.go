@@ -37,12 +37,14 @@ func (s *realAPIServer) compareWithLastRelease(t *testing.T) {
 		" && go build -C $T/"+commit+"/clients/kubectl -buildvcs=false -o $T/released", 0)
 	for _, command := range regexp.MustCompile(`(?m)^  ([a-z-]+)  `).FindAllStringSubmatch(s.expect(t, "released help", 0, "\n  upgrade  "), -1) {
 		options := regexp.MustCompile(`\B--?[a-zA-Z][a-z-]*`).FindAllString(s.expect(t, "released help "+command[1], 0), -1)
+		// The changelog has the upgrade step for this option.
+		options = slices.DeleteFunc(options, func(option string) bool { return command[1] == "hand-over" && option == "--accept" })
 		s.expect(t, "kubectl-holdfast help "+command[1]+" && kubectl-holdfast help", 0, options...)
 	}
 	for line, code := range map[string]int{
 		"status -A -o json": 0, "status team1/pay --output=json": 0, "-nteam6 history dlock/pay -ojson": 0, "history pay --namespace team1 --shard 0 -o json": 0,
 		"why": 0, "why dlock/pay": 0, "why nobody": 1, "check": 1, "status -n nowhere": 0, "status gone": 1, "status ''": 1, "status pay -A": 1,
-		"hand-over pay pay-a": 0, "hand-over pay --from pay-a --accept unguarded --timeout 1ms": 1, "hand-over team3/pay --to-cluster fra": 0,
+		"hand-over pay pay-a": 0, "hand-over pay --from pay-a --timeout 1ms": 1, "hand-over team3/pay --to-cluster fra": 0,
 		"resume pay": 0, "pause team2/pay --timeout 1ms": 1, "keys pay": 1, "key pay -n shop -- -a": 1, "ui --no-browser --port 70000": 1,
 		"upgrade --image v2 -l holdfast.dev/inject": 0, "upgrade --image v3 --dry-run --keep-holders --parallel 1 --accept gap,keys": 3,
 		"": 0, "--help": 0, "help nothing": 1, "nothing": 1, "status --nothing": 1, "status --as ann": 1,

@@ -89,10 +89,10 @@ error: pay has no pod "payc"; did you mean pay-c?
 	f.expectExactOutput("hand-over pay", 1, `
 error: pay-a has holdfast.dev/start: WhenHeld without holdfast.dev/on-lost: Stop, so its application would run on without the lock
 Delete the pod instead: kubectl -n shop delete pod pay-a
-If the application asks its sidecar before it works, add --accept unguarded
 `)
 	f.expectCalls("patch")
-	f.expectExactOutput("hand-over pay --accept unguarded", 1, `
+	f = newMock(t, healthyExample)
+	f.expectExactOutput("hand-over pay", 1, `
 error: you may not patch pods in namespace shop, which a hand-over needs; the role edit allows it
 `)
 	f.expectExactOutput("pause pay", 1, `

@@ -35,11 +35,6 @@ func standbyPod() object {
 	}
 }
 
-// waitingPod returns a pod that the upgrade deletes, because it waits for its lock.
-func waitingPod() object {
-	return withJSONReplacements(standbyPod(), "Always", "WhenHeld", `"started":true`, `"started":false`)
-}
-
 // mockDroppingDeletes returns a mock cluster behind a proxy that does not forward deletions.
 func mockDroppingDeletes(t *testing.T, pod object) *mockAPIServer {
 	return newMock(t, healthyExample).on("list pods*", listOf(pod)).on(readPod, pod).on("patch*", object{}).
@@ -65,7 +60,6 @@ func TestPodHasEndedIfTheAPIServerSaysSo(t *testing.T) {
 	for _, answer := range []any{noPod, noNamespace, withJSONReplacements(standbyPod(), "first", "second")} {
 		mockDroppingDeletes(t, standbyPod()).on(readPod, answer).expectContains(upgradeNow, 0, "shop/pay-a has ended")
 		mockDroppingDeletes(t, standbyPod()).on(readPod, answer).on("patch*", noPod).expectContains(upgradeNow, 0, "shop/pay-a has ended")
-		mockDroppingDeletes(t, waitingPod()).on(readPod, answer).expectContains(upgradeNow, 0, "shop/pay-a has ended")
 	}
 }
 
@@ -73,25 +67,6 @@ func TestPatchThatMissesAPodThatExistsIsAFailure(t *testing.T) {
 	mockDroppingDeletes(t, standbyPod()).on("patch*", proxyNotFound).
 		expectContains(upgradeNow, 1, "shop/pay-a cannot be patched", "but the pod exists", "No pod was changed")
 	mockDroppingDeletes(t, standbyPod()).on(realPatch, proxyNotFound).expectContains(upgradeNow, 1, "shop/pay-a keeps its sidecar", "but the pod exists")
-}
-
-func TestDeletionThatMissesAPodThatExistsIsAFailure(t *testing.T) {
-	// A proxy can send the request to another cluster, whose API server names the pod.
-	for _, answer := range []any{proxyNotFound, noPod} {
-		mockDroppingDeletes(t, waitingPod()).on("delete*", answer).
-			expectContains(upgradeNow, 1, "shop/pay-a cannot be deleted", "but the pod exists", "passes DELETE requests on")
-	}
-	mockDroppingDeletes(t, waitingPod()).on(readPod, proxyNotFound).expectContains(upgradeNow, 1, "shop/pay-a cannot be deleted", "whether the pod exists is unknown")
-}
-
-func TestNewPodIsNoReplacementWhileTheOldOneStays(t *testing.T) {
-	old, other := waitingPod(), withJSONReplacements(waitingPod(), "pay-a", "pay-b", "first", "second", `"v1"`, `"v2"`)
-	deleted := func(afterwards object) *mockAPIServer {
-		return mockDroppingDeletes(t, old).on("delete*", object{}).on("list pods*", listOf(old), listOf(old), afterwards)
-	}
-	deleted(listOf(old, other)).expectContains(upgradeNow, 1, "the pod is not ending")
-	ending := withJSONReplacements(old, `"uid"`, `"deletionTimestamp":"2027-01-01T12:00:00Z","uid"`)
-	deleted(listOf(ending, other)).expectContains(upgradeNow, 0, "1 pod upgraded")
 }
 
 func TestImageCheckThatMayBeLeftBehindIsNamed(t *testing.T) {

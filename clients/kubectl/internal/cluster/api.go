@@ -128,7 +128,7 @@ func (a API) setResignAnnotation(pod Pod, lock string, value any) error {
 
 func (a API) patchPod(pod Pod, contentType string, patch any, dryRun bool) error {
 	_, err := mutate[any](a, a.newPatchRequest(coreAPIPath, "pods", pod.Metadata), contentType, patch, dryRun)
-	return a.classifyPodError(err, pod, http.MethodPatch)
+	return a.classifyPodError(err, pod)
 }
 
 // mutate sends a write request. Unless it is a dry run, it keeps waiting for the response after an interrupt, because
@@ -147,14 +147,6 @@ func (a API) CreatePod(namespace string, manifest Object, dryRun bool) (Pod, err
 	return mutate[Pod](a, request, "application/json", manifest, dryRun)
 }
 
-// DeletePod deletes a pod. It returns ErrPodChanged if the pod has changed since it was read.
-func (a API) DeletePod(pod Pod) error {
-	unchanged := Object{"uid": pod.Metadata.UID, "resourceVersion": pod.Metadata.ResourceVersion}
-	options := Object{"apiVersion": "v1", "kind": "DeleteOptions", "preconditions": unchanged}
-	_, err := mutate[any](a, a.newObjectRequest(http.MethodDelete, coreAPIPath, "pods", pod.Metadata), "application/json", options, false)
-	return a.classifyPodError(err, pod, http.MethodDelete)
-}
-
 // DeletePodByName deletes a pod if it exists, and does not wait for it to terminate.
 func (a API) DeletePodByName(namespace, name string) error {
 	pod := Metadata{Namespace: namespace, Name: name}
@@ -168,9 +160,9 @@ func isPodGone(err error, pod Metadata) bool {
 	return isObjectNotFound(err, "pods", pod.Name) || isObjectNotFound(err, "namespaces", pod.Namespace)
 }
 
-// classifyPodError maps the error of a write to a pod to ErrPodChanged or ErrPodGone where those apply. It confirms a
+// classifyPodError maps the error of a patch of a pod to ErrPodChanged or ErrPodGone where those apply. It confirms a
 // 404 by reading the pod, because the 404 may come from a proxy in front of the API server.
-func (a API) classifyPodError(err error, pod Pod, method string) error {
+func (a API) classifyPodError(err error, pod Pod) error {
 	switch {
 	case apierrors.IsConflict(err):
 		return ErrPodChanged
@@ -183,5 +175,5 @@ func (a API) classifyPodError(err error, pod Pod, method string) error {
 	case readErr != nil:
 		return fmt.Errorf("%w, and whether the pod exists is unknown: %w", err, readErr)
 	}
-	return fmt.Errorf("%w, but the pod exists\nCheck that each proxy in front of the API server passes %s requests on", err, method)
+	return fmt.Errorf("%w, but the pod exists\nCheck that each proxy in front of the API server passes PATCH requests on", err)
 }

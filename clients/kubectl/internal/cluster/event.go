@@ -5,11 +5,9 @@ import "time"
 // ObjectEvent is a Kubernetes Event about a lock, a node set or a workload.
 type ObjectEvent struct {
 	InvolvedObject struct{ APIVersion, Kind, Namespace, Name, UID string }
-	// Related is the holder that a RolloutBlocked Event is about.
-	Related       struct{ Name string }
-	Reason        EventReason
-	Message       string
-	LastTimestamp time.Time
+	Reason         EventReason
+	Message        string
+	LastTimestamp  time.Time
 }
 
 // IsAbout reports whether the Event is about this lock, and not about a deleted lock of the same name.

@@ -5,13 +5,13 @@ import (
 	"testing"
 )
 
-func TestEventOfAReleasedOperatorHasTheBlockingPodInItsField(t *testing.T) {
+func TestEventOfAReleasedOperatorOpens(t *testing.T) {
 	text, err := os.ReadFile("../../../../compatibility/822b3278/managed/Event.rollout-blocked.json")
 	if err != nil {
 		t.Fatal(err)
 	}
 	event := decode[ObjectEvent](t, string(text))
-	if pod := event.Related.Name; event.Reason != EventRolloutBlocked || pod != "legacy-1" {
-		t.Errorf("got the reason %q and the pod %q", event.Reason, pod)
+	if event.Reason != "RolloutBlocked" || event.InvolvedObject.Kind != "DistributedLock" {
+		t.Errorf("got %+v", event)
 	}
 }

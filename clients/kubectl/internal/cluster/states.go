@@ -44,7 +44,6 @@ const (
 	ObjectRefused        Reason = "ObjectRefused"
 	PodNotReporting      Reason = "PodNotReporting"
 	ReadinessGateMissing Reason = "ReadinessGateMissing"
-	RunsWithoutLock      Reason = "RunsWithoutLock"
 	ShardCountChanging   Reason = "ShardCountChanging"
 	TargetPortMissing    Reason = "TargetPortMissing"
 	UnknownCluster       Reason = "UnknownCluster"
@@ -81,7 +80,6 @@ type EventReason string
 const (
 	EventAuthorityExpiring EventReason = "AuthorityExpiring"
 	EventFailedCreate      EventReason = "FailedCreate"
-	EventRolloutBlocked    EventReason = "RolloutBlocked"
 	EventSuspensionBroken  EventReason = "SuspensionBroken"
 )
 

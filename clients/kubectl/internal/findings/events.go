@@ -52,14 +52,10 @@ func (r *Report) checkWarningEvents(warnings []warningEvent, err error) {
 	for _, w := range warnings {
 		about, datedMessage := w.InvolvedObject, rules.FormatElapsed(w.LastTimestamp, r.Now)+" ago: "+w.Message
 		lock := r.locksByName[about.Namespace+"/"+about.Name]
-		pod := w.Related.Name
-		_, holds := lock.TermOf(pod)
 		set := slices.IndexFunc(r.NodeSets, func(set cluster.NodeSet) bool { return set.Metadata.UID == about.UID })
 		switch {
 		case w.Reason == cluster.EventFailedCreate:
 			r.checkFailedCreate(w, datedMessage)
-		case w.Reason == cluster.EventRolloutBlocked && w.IsAbout(lock) && holds:
-			r.addLockFinding(Fault, lock, w.Message, "kubectl -n "+about.Namespace+" delete pod "+pod)
 		case w.Reason == cluster.EventSuspensionBroken && w.IsAbout(lock) && lock.IsPaused():
 			r.addLockFinding(Remark, lock, "its pause was not certain "+datedMessage, "")
 		case set >= 0 && w.Reason == cluster.EventAuthorityExpiring:

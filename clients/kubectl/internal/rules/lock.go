@@ -102,7 +102,7 @@ func (a lockAssessor) assess() Assessment {
 		return a.assessShardCountChange()
 	case ready.Status != cluster.True:
 		return a.assessNotReady(ready, isNew)
-	case degraded.Reason == cluster.RunsWithoutLock || degraded.Reason == cluster.PodNotReporting || degraded.Reason == cluster.HandOverDelayed:
+	case degraded.Reason == cluster.PodNotReporting || degraded.Reason == cluster.HandOverDelayed:
 		return Assessment{Group: NeedsAttention, Why: degraded.Message, NextStep: a.describeLockCommand()}
 	case a.Lock.IsSharded():
 		return a.assessShards()

@@ -97,9 +97,12 @@ var HandOverCauses = []HandOverCause{CauseUnready, CauseCordon, CauseRollout, Ca
 // PredictHandOver returns the standby to which the operator would eventually move the lock from this holder, and why.
 // The cause is "" if the lock would stay.
 func (s Succession) PredictHandOver(holder cluster.Pod, standbys []cluster.Pod) (cluster.Pod, HandOverCause) {
+	if KeepsRunningAfterLockLoss(holder) || FailsJobOnLockLoss(holder) {
+		return cluster.Pod{}, ""
+	}
 	for _, cause := range HandOverCauses {
 		better := slices.DeleteFunc(slices.Clone(standbys), func(pod cluster.Pod) bool { return !s.IsFitToHold(pod) || !s.isBetterThanHolder(pod, holder, cause) })
-		if len(better) > 0 && (cause == CauseRollout || !KeepsRunningAfterLockLoss(holder) && !FailsJobOnLockLoss(holder)) {
+		if len(better) > 0 {
 			return slices.MinFunc(better, s.Compare), cause
 		}
 	}
@@ -129,7 +132,7 @@ func (s Succession) startsProgramOnlyAsHolder(pod cluster.Pod) bool {
 }
 
 // KeepsRunningAfterLockLoss reports whether the pod's application would keep working without the lock, because it has
-// the start policy WhenHeld, but is not stopped when the lock is lost.
+// the start policy WhenHeld, but is not stopped when the lock is lost. Only the last release admits such a pod.
 func KeepsRunningAfterLockLoss(pod cluster.Pod) bool {
 	return pod.HasSidecar() && pod.StartsOnlyWhenHoldingLocks() && !stopsOnLockLoss(pod)
 }

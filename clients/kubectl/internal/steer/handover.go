@@ -21,7 +21,6 @@ import (
 type handOverCommand struct {
 	*cli.Session
 	timeoutFlag
-	acceptLockLossFlag
 	from, toCluster string
 }
 
@@ -38,7 +37,6 @@ takes one on another Kubernetes node. You need the right to patch pods.`,
 	}
 	flags, selector := command.Flags(), cli.AddSelectorFlag(command, "locks")
 	c.timeoutFlag.register(flags)
-	c.acceptLockLossFlag.register(flags)
 	flags.StringVar(&c.from, "from", "", "The `pod` that hands over; needed if several hold the lock")
 	flags.Func("to-cluster", "Move a shared lock to any pod of this `cluster`; needs the operators, and the right to patch locks", func(name string) error {
 		// Reject an empty value, so that an unset variable in a script does not start a hand-over to an arbitrary pod.
@@ -138,7 +136,7 @@ func (c *handOverCommand) run(ctx context.Context, input, requestedSuccessor str
 	if err != nil {
 		return err
 	}
-	if err := cmp.Or(api.Interrupted(), c.checkLockLossAccepted(out, holder)); err != nil {
+	if err := cmp.Or(api.Interrupted(), checkLockLossIsSafe(out, holder)); err != nil {
 		return err
 	}
 

@@ -62,29 +62,16 @@ func warnManifestConflict(out io.Writer, tool, field, effect string) {
 	text.PrintLinef(out, "!! The manifest that %s applies sets %s, so its next apply may %s. Change or remove that in the manifest.", text.SanitizeLine(tool), field, effect)
 }
 
-// acceptLockLossFlag implements the flag --accept=unguarded. With it, the user allows a command to take the lock from a
-// holder whose application would keep running without the lock. The upgrade command has the same flag value.
-type acceptLockLossFlag struct{ acceptsRunningWithoutLock bool }
-
-func (c *acceptLockLossFlag) register(flags *pflag.FlagSet) {
-	flags.Func("accept", "With `unguarded`, also ask a WhenHeld pod; it hands over when its application next asks for the lock", func(word string) error {
-		if c.acceptsRunningWithoutLock = word == "unguarded"; !c.acceptsRunningWithoutLock {
-			return errors.New("write unguarded")
-		}
-		return nil
-	})
-}
-
-// checkLockLossAccepted returns an error if the holder's application would keep running without the lock, unless the
-// user has accepted that. It also warns if losing the lock would fail the holder's Job.
-func (c acceptLockLossFlag) checkLockLossAccepted(out io.Writer, holder cluster.Pod) error {
+// checkLockLossIsSafe returns an error if the holder's application would keep running without the lock. It also warns
+// if losing the lock would fail the holder's Job.
+func checkLockLossIsSafe(out io.Writer, holder cluster.Pod) error {
 	if rules.FailsJobOnLockLoss(holder) {
 		text.PrintLinef(out, "!! %s has holdfast.dev/on-lost: Stop, so it fails when it hands over, and its Job counts that.", holder.Metadata.Name)
 	}
-	if !rules.KeepsRunningAfterLockLoss(holder) || c.acceptsRunningWithoutLock {
+	if !rules.KeepsRunningAfterLockLoss(holder) {
 		return nil
 	}
 	return fmt.Errorf("%s has holdfast.dev/start: WhenHeld without holdfast.dev/on-lost: Stop, so its application would run on without the lock\n"+
-		"Delete the pod instead: kubectl -n %s delete pod %[1]s\nIf the application asks its sidecar before it works, add --accept unguarded",
+		"Delete the pod instead: kubectl -n %s delete pod %[1]s",
 		holder.Metadata.Name, holder.Metadata.Namespace)
 }

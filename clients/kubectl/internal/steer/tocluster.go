@@ -41,14 +41,6 @@ func (c *handOverCommand) handOverToCluster(ctx context.Context, api cluster.API
 		warnManifestConflict(out, tool, "the annotation "+cluster.HandOverAnnotation, "move "+name+" again")
 	}
 	withdraw := fmt.Sprintf("To withdraw the request, run kubectl -n %s annotate dlock %s %s-", lock.Metadata.Namespace, name, cluster.HandOverAnnotation)
-	if c.acceptsRunningWithoutLock {
-		// The user accepts that the holder's application keeps running without the lock. The operator never asks such a
-		// holder to hand over, so write the request directly to the holder's pod as well.
-		if err := api.RequestHandOver(localHolders[0], name, "."+c.toCluster); err != nil {
-			return fmt.Errorf("%s cannot be asked to hand over: %w\n%s", localHolders[0].Metadata.Name, err, withdraw)
-		}
-		defer removeHandOverRequest(out, api, localHolders[0], name)
-	}
 	text.PrintLinef(out, "%s hands %s over to cluster %s. The holder keeps the lock until the validity that its application was given ends.", holderNames(lock), name, c.toCluster)
 	var current cluster.Lock
 	err := c.pollUntil(ctx, c.Clock, func() (err error) {
@@ -88,9 +80,7 @@ func (c *handOverCommand) validateHandOverToCluster(lock cluster.Lock, localHold
 	case lock.Status.Clusters[index].Candidates == 0:
 		return fmt.Errorf("no pod of cluster %s can take %s over; with its context, see kubectl holdfast --context CONTEXT status %v", c.toCluster, name, lock)
 	case len(localHolders) > 0:
-		return c.checkLockLossAccepted(c.Out, localHolders[0])
-	case c.acceptsRunningWithoutLock:
-		return fmt.Errorf("--accept unguarded needs the holder's pod; run the command with the --context of cluster %s", text.SanitizeLine(lock.Holders()[0].Cluster))
+		return checkLockLossIsSafe(c.Out, localHolders[0])
 	}
 	return nil
 }

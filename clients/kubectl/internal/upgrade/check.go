@@ -32,8 +32,7 @@ type imageCheck struct {
 //
 //   - The new image is checked once for each combination of Kubernetes node, pull policy and pull secrets. A failed
 //     pull would leave a pod without a sidecar, because the kubelet stops the old sidecar first.
-//   - Each running image is checked once, because the plan relies on it to have saved its leases. Otherwise a pod with
-//     the start policy WhenHeld would lose its lock in the restart, while its application keeps running.
+//   - Each running image is checked once, because the plan relies on it to have saved its leases.
 func planImageChecks(pods []cluster.Pod, image string) []imageCheck {
 	type pullConfig struct{ image, machine, pullPolicy, secrets string }
 	var checks []imageCheck

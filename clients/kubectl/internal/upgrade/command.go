@@ -57,9 +57,8 @@ Exit codes: 0 all pods have the image; 1 it failed or was interrupted; 3 it skip
 	flags.BoolVar(&o.keepHolders, "keep-holders", false, "Do not hand over a lock to keep its Service reachable")
 	flags.BoolVar(&o.skipImageCheck, "skip-image-check", false, "Start no pods to try the image")
 	flags.Func("accept", "Also upgrade the pods that are skipped because of these `harms`, with commas between:"+`
-  gap        a lock has no holder for some seconds, and gets a new token
-  keys       the application loses the keys that it holds
-  unguarded  a WhenHeld application runs on without its lock, beside the next holder`, o.parseAcceptFlag)
+  gap   a lock has no holder for some seconds, and gets a new token
+  keys  the application loses the keys that it holds`, o.parseAcceptFlag)
 	command.RunE = session.WithConnection(func(ctx context.Context, _ []string) error {
 		o.scope, o.selector = session.Scope, selector.String()
 		return newUpgrader(o, session.API, session.Clock, session.Out).run(ctx)
@@ -69,8 +68,8 @@ Exit codes: 0 all pods have the image; 1 it failed or was interrupted; 3 it skip
 
 func (o *options) parseAcceptFlag(words string) error {
 	for word := range strings.SplitSeq(words, ",") {
-		if !slices.Contains([]risk{riskNoHolder, riskLostKeys, riskRunsWithoutLock}, risk(word)) {
-			return errors.New("write gap, keys or unguarded")
+		if !slices.Contains([]risk{riskNoHolder, riskLostKeys}, risk(word)) {
+			return errors.New("write gap or keys")
 		}
 		o.acceptedRisks = append(o.acceptedRisks, risk(word))
 	}

@@ -269,14 +269,6 @@ func (f *fakeCluster) CreatePod(_ string, manifest cluster.Object, dryRun bool) 
 	return check, f.beforeCall("create a check")
 }
 
-func (f *fakeCluster) DeletePod(p cluster.Pod) error {
-	defer f.locked()()
-	f.pendingKubeletSteps[p.Metadata.Name] = []podChange{func(p *cluster.Pod) {
-		*p = newPod(p.Metadata.Name+"new", p.Metadata.Annotations[cluster.LocksAnnotation], waitingForLock, withSidecarImage("v2"))
-	}}
-	return f.recordCall("delete %s", p.Metadata.Name)
-}
-
 func (f *fakeCluster) DeletePodByName(_, name string) error {
 	defer f.locked()()
 	delete(f.checkPods, name)

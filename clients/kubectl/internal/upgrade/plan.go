@@ -28,9 +28,6 @@ const (
 	riskNoHolder risk = "gap"
 	// riskLostKeys means that the application loses the Mutex keys that it holds.
 	riskLostKeys risk = "keys"
-	// riskRunsWithoutLock means that an application with the start policy WhenHeld keeps running after its pod has lost
-	// the lock.
-	riskRunsWithoutLock risk = "unguarded"
 )
 
 type action int
@@ -38,9 +35,6 @@ type action int
 const (
 	// actionRestartSidecar patches the sidecar's image, after the step's hand-overs.
 	actionRestartSidecar action = iota
-	// actionReplacePod deletes a pod whose application has not started, so that its controller creates one with the new
-	// sidecar.
-	actionReplacePod
 	// actionAwaitSidecar waits for a sidecar that already has the target image but does not work yet, as when an
 	// earlier run of the upgrade command was killed.
 	actionAwaitSidecar
@@ -63,9 +57,7 @@ type plannedHandOver struct{ lock, successor string }
 
 // A planner decides the steps of an upgrade. It has all inputs of a plan except the pods and locks.
 type planner struct {
-	image string
-	// injectedImage is the sidecar image that new pods get, or "" if that is unknown.
-	injectedImage   string
+	image           string
 	kubeletVersions map[string]string
 	// cordonedNodes names the cordoned Kubernetes nodes, and outdatedPods the pods that a rollout is replacing. Both
 	// affect the choice of a successor.
@@ -145,14 +137,13 @@ func (r planner) planStep(m *plannedPod, members []*plannedPod, locks []cluster.
 		return step{pod: m.Pod, action: actionAwaitSidecar}
 	case m.SidecarEnv("HOLDFAST_LOCKS") == "": // Pods of format 0 configure their sidecar in another way.
 		return skipStep(m, "a later sidecar cannot read the configuration of this pod; "+recreateAdvice(m.Pod))
+	case m.StartsOnlyWhenHoldingLocks() && m.SidecarEnv("HOLDFAST_STOP_WITHIN") == "":
+		return skipStep(m, "it has holdfast.dev/start: WhenHeld without holdfast.dev/on-lost: Stop, so its application would run on "+
+			"if the restart lost its lock; change it to holdfast-run LOCK -- COMMAND, or let it end")
 	case isSidecarFailing(m.Pod) && !m.IsSidecarRunning():
 		return step{pod: m.Pod, action: actionRestartSidecar, notes: []string{"its sidecar does not run now"}}
-	case m.StartsOnlyWhenHoldingLocks() && m.IsSidecarRunning() && (!m.SidecarStatus().Started || m.HasInitContainerThatAwaitsLocks()) && !m.ApplicationHasStarted() && !holdsAllLocks(m):
-		return r.planStepForPodAwaitingLock(m)
 	case m.SidecarEnv("HOLDFAST_STOP_WITHIN") != "":
 		return skipStep(m, "it has holdfast.dev/on-lost: Stop, so a slow restart of its sidecar would end its work; "+recreateAdvice(m.Pod))
-	case m.StartsOnlyWhenHoldingLocks() && m.IsSidecarRunning() && m.ApplicationHasStarted() && !holdsAllLocks(m):
-		return skipStep(m, "its application runs without its lock; "+recreateAdvice(m.Pod))
 	case !m.IsSidecarRunning() || !m.SidecarStatus().Started:
 		return skipStep(m, "it is starting; run this again when it runs")
 	case isMinorVersionBelow(r.kubeletVersions[m.Spec.NodeName], minKubeletMinorForSidecarRestart):
@@ -160,21 +151,6 @@ func (r planner) planStep(m *plannedPod, members []*plannedPod, locks []cluster.
 			r.kubeletVersions[m.Spec.NodeName], minKubeletMinorForSidecarRestart, recreateAdvice(m.Pod)))
 	}
 	return r.planStepForRunningPod(m, members, locks)
-}
-
-// planStepForPodAwaitingLock plans to replace or skip a pod whose application has not started, because it waits for its
-// lock (start policy WhenHeld). It does not patch the image, because the kubelet ignores a new image until the
-// sidecar's startup probe has passed. The sidecar would then restart just as the application starts.
-func (r planner) planStepForPodAwaitingLock(m *plannedPod) step {
-	const why = "it waits for its lock, and Kubernetes does not restart such a sidecar; "
-	switch {
-	case !slices.Contains([]string{"Deployment", "ReplicaSet", "StatefulSet", "DaemonSet"}, m.Workload().Kind):
-		// A Job would count the deletion as a failure.
-		return skipStep(m, why+"let it run with the sidecar that it has, or create it again")
-	case r.injectedImage != r.image:
-		return skipStep(m, why+"set the chart's sidecar.image to this image, and run this again")
-	}
-	return step{pod: m.Pod, action: actionReplacePod}
 }
 
 func (r planner) planStepForRunningPod(m *plannedPod, members []*plannedPod, locks []cluster.Lock) step {
@@ -216,9 +192,6 @@ func (r planner) planStepForRunningPod(m *plannedPod, members []*plannedPod, loc
 			if lock.HasServiceOrReadinessGate() {
 				s.notes = append(s.notes, "no Service reaches this holder of "+name+" for some seconds")
 			}
-		case m.StartsOnlyWhenHoldingLocks():
-			s.lostLocks = append(s.lostLocks, name)
-			addRisk(riskRunsWithoutLock, fmt.Sprintf("its application runs on without %s, because %s", name, obstacle))
 		case len(lock.RemoteClustersWithCandidates()) > 0:
 			s.lostLocks = append(s.lostLocks, name)
 			addRisk(riskNoHolder, fmt.Sprintf("%s moves to another cluster, because %s and no pod of this one can take over", name, obstacle))
@@ -249,12 +222,9 @@ func whyLeaseCannotBeResumed(pod cluster.Pod, lock cluster.Lock) string {
 
 // mayRunInGVisor guesses from the name of the pod's RuntimeClass whether it runs in gVisor. There, a restarted sidecar
 // loses its locks: gVisor gives each container a new boot_id, so the sidecar discards the saved leases.
-//
-// For a pod with the start policy WhenHeld, any RuntimeClass counts as gVisor, because a wrong guess is dangerous
-// there. After an unexpected lock loss, its application would keep running, at the same time as the next holder's.
 func mayRunInGVisor(pod cluster.Pod) bool {
 	name := pod.Spec.RuntimeClassName
-	return name != nil && (pod.StartsOnlyWhenHoldingLocks() || strings.Contains(*name, "gvisor") || strings.Contains(*name, "runsc"))
+	return name != nil && (strings.Contains(*name, "gvisor") || strings.Contains(*name, "runsc"))
 }
 
 // canSaveLeases reports whether the pod's spec gives the sidecar a place for its leases: shared memory, or the volume
@@ -264,9 +234,8 @@ func canSaveLeases(pod cluster.Pod) bool {
 	return pod.SidecarEnv("HOLDFAST_SHARED_MEMORY") != "" || pod.SidecarEnv("HOLDFAST_STATE") != ""
 }
 
-// successorOf returns the best pod to take a lock over, or nil. A pod with the start policy WhenHeld neither gives nor
-// receives the lock in a hand-over. The old holder's application would keep running without the lock while the new
-// holder's application starts.
+// successorOf returns the best pod to take a lock over, or nil. A pod with the start policy WhenHeld is no
+// successor, because its application would start, and the lock could not return.
 func (r planner) successorOf(holder *plannedPod, lock cluster.Lock, members []*plannedPod) *plannedPod {
 	succession := rules.Succession{Lock: lock, CordonedNodes: r.cordonedNodes, OutdatedPods: r.outdatedPods}
 	for _, m := range members {
@@ -278,7 +247,7 @@ func (r planner) successorOf(holder *plannedPod, lock cluster.Lock, members []*p
 		return !m.campaignsForLock[lock.Metadata.Name] || lock.RedisContradictsSidecarReport(m.Metadata.Name) || !succession.IsFitToHold(m.Pod) || m.StartsOnlyWhenHoldingLocks() ||
 			cause == rules.CauseCordon || cause == rules.CauseRollout
 	})
-	if len(candidates) == 0 || holder.StartsOnlyWhenHoldingLocks() {
+	if len(candidates) == 0 {
 		return nil
 	}
 	// Break ties in favor of an upgraded pod, and then of one in the same workload. That avoids another hand-over, by
@@ -290,10 +259,6 @@ func (r planner) successorOf(holder *plannedPod, lock cluster.Lock, members []*p
 			rules.CompareTrueFirst(a.Workload() == holder.Workload(), b.Workload() == holder.Workload()),
 			cmp.Compare(a.Metadata.Name, b.Metadata.Name))
 	})
-}
-
-func holdsAllLocks(m *plannedPod) bool {
-	return len(m.holdsLock) == len(m.LockNames())
 }
 
 // isMinorVersionBelow reports whether a version such as v1.31.2 is below 1.minor. It returns false if the version
@@ -328,8 +293,6 @@ func (s step) String() string {
 	switch s.action {
 	case actionRestartSidecar:
 		parts = append(parts, "restart its sidecar")
-	case actionReplacePod:
-		parts = append(parts, "replace the pod, which waits for its lock and runs no application")
 	case actionAwaitSidecar:
 		parts = append(parts, "wait for its sidecar, which has the image but does not work")
 	case actionSkip:

@@ -34,7 +34,7 @@ func TestAPodOfShardsHasRecoveredWhenItTakesPartAgain(t *testing.T) {
 	assertError(t, step{pod: with}.checkPodRecoveredFromRestart(newPod("a-1", "shards", withLockCondition("shards", "NotHeld", ""))), "neither holds shards nor campaigns")
 }
 
-func TestWithoutWhenHeldOnlyTheNamesOfGVisorCount(t *testing.T) {
+func TestOnlyTheNamesOfGVisorCount(t *testing.T) {
 	for name, want := range map[string]bool{"gvisor": true, "runsc-kvm": true, "nvidia": false} {
 		if got := mayRunInGVisor(newPod("a-1", "plain", withRuntimeClass(name))); got != want {
 			t.Errorf("%s: got %v", name, got)
@@ -64,7 +64,8 @@ func TestPlan(t *testing.T) {
 	const (
 		noPlace = "because the pod has nowhere to save leases"
 		rollOut = "run kubectl -n shop rollout restart deployment/a"
-		waits   = "it waits for its lock, and Kubernetes does not restart such a sidecar; "
+		runsOn  = "it has holdfast.dev/start: WhenHeld without holdfast.dev/on-lost: Stop, so its application would run on " +
+			"if the restart lost its lock; change it to holdfast-run LOCK -- COMMAND, or let it end"
 	)
 	for name, test := range map[string]struct {
 		rules planner
@@ -91,7 +92,7 @@ func TestPlan(t *testing.T) {
 		"no lock goes to a pod that is not ready, does not campaign or would start": {
 			pods: pods{
 				newPod("a-1", "gate", holding("gate")), newPod("a-2", "gate", withSidecarImage("v2"), withReadiness("False")),
-				newPod("a-3", "gate", withSidecarImage("v2"), withLockCondition("gate", "NotHeld", "")), newPod("b-1", "gate", withSidecarImage("v2"), withStartWhenHeld),
+				newPod("a-3", "gate", withSidecarImage("v2"), withLockCondition("gate", "NotHeld", "")), newPod("b-1", "gate", withSidecarImage("v2"), withStartWhenHeld, withStopOnLoss),
 			},
 			want: []string{"a-1: restart its sidecar; it keeps gate; no Service reaches this holder of gate for some seconds"},
 		},
@@ -107,7 +108,7 @@ func TestPlan(t *testing.T) {
 			},
 		},
 		"a holder that saves no leases is skipped without a successor": {
-			rules: planner{acceptedRisks: []risk{riskLostKeys, riskRunsWithoutLock}},
+			rules: planner{acceptedRisks: []risk{riskLostKeys}},
 			pods:  pods{newPod("a-1", "plain", withoutStateVolume, holding("plain"))},
 			want: []string{"SKIP a-1: plain has no holder for some seconds, " + noPlace + " and no pod can take over; " +
 				rollOut + ", or use --accept gap"},
@@ -123,48 +124,24 @@ func TestPlan(t *testing.T) {
 				"because a restart may outlast a lease below 10s and no pod can take over"},
 		},
 		"only a pod that saves no leases loses its keys": {
-			rules: planner{acceptedRisks: []risk{riskNoHolder, riskRunsWithoutLock}},
+			rules: planner{acceptedRisks: []risk{riskNoHolder}},
 			pods:  pods{newPod("a-1", "keys", withoutStateVolume), newPod("a-2", "keys")},
 			want: []string{
 				"SKIP a-1: it loses any keys of keys, " + noPlace + "; " + rollOut + ", or use --accept keys",
 				"a-2: restart its sidecar",
 			},
 		},
-		"a running WhenHeld pod never hands over": {
-			pods: pods{newPod("a-1", "service", withStartWhenHeld, holding("service")), newPod("b-1", "service", withSidecarImage("v2"))},
-			want: []string{"a-1: restart its sidecar; it keeps service; no Service reaches this holder of service for some seconds"},
-		},
-		"one that saves no leases is skipped": {
+		"a WhenHeld pod that nothing would stop is skipped in every state": {
 			rules: planner{acceptedRisks: []risk{riskNoHolder, riskLostKeys}},
-			pods:  pods{newPod("a-1", "plain", withoutStateVolume, withStartWhenHeld, ownedByJob, holding("plain")), newPod("b-1", "plain", withSidecarImage("v2"))},
-			want:  []string{"SKIP a-1: its application runs on without plain, " + noPlace + "; let its Job end, or use --accept unguarded"},
-		},
-		"one with any RuntimeClass is skipped": {
-			pods: pods{newPod("a-1", "plain", withStartWhenHeld, ownedByJob, withRuntimeClass("sandbox"), holding("plain"))},
-			want: []string{"SKIP a-1: its application runs on without plain, because its RuntimeClass sandbox may be gVisor, " +
-				"where leases do not resume; let its Job end, or use --accept unguarded"},
-		},
-		"one that has lost its lock is skipped": {
-			pods: pods{newPod("a-1", "plain", withStartWhenHeld)},
-			want: []string{"SKIP a-1: its application runs without its lock; " + rollOut},
-		},
-		"a waiting pod is replaced, unless a Job would count that": {
-			rules: planner{injectedImage: "v2"},
-			pods:  pods{newPod("a-1", "plain", waitingForLock), newPod("b-1", "plain", waitingForLock, ownedByJob)},
-			want: []string{
-				"a-1: replace the pod, which waits for its lock and runs no application",
-				"SKIP b-1: " + waits + "let it run with the sidecar that it has, or create it again",
+			pods: pods{
+				newPod("a-1", "plain", withStartWhenHeld, withSidecarWaiting("CrashLoopBackOff")), newPod("a-2", "plain", waitingForLock),
+				newPod("a-3", "plain", withStartWhenHeld), newPod("a-4", "plain", withStartWhenHeld, holding("plain")),
 			},
+			want: []string{"SKIP a-1: " + runsOn, "SKIP a-2: " + runsOn, "SKIP a-3: " + runsOn, "SKIP a-4: " + runsOn},
 		},
-		"a waiting pod stays if a new one would not get the image": {
-			rules: planner{injectedImage: "v1"},
-			pods:  pods{newPod("a-1", "plain", waitingForLock)},
-			want:  []string{"SKIP a-1: " + waits + "set the chart's sidecar.image to this image, and run this again"},
-		},
-		"a pod that has just got its lock is not replaced": {
-			rules: planner{injectedImage: "v2"},
-			pods:  pods{newPod("a-1", "plain", waitingForLock, holding("plain"))},
-			want:  []string{"SKIP a-1: it is starting; run this again when it runs"},
+		"the waiting pod of a Job is skipped": {
+			pods: pods{newPod("a-1", "plain", waitingForLock, withStopOnLoss, ownedByJob)},
+			want: []string{"SKIP a-1: it has holdfast.dev/on-lost: Stop, so a slow restart of its sidecar would end its work; let its Job end"},
 		},
 		"broken sidecars come first": {
 			pods: pods{

@@ -12,6 +12,8 @@ import (
 	"holdfast.dev/kubectl-holdfast/internal/cluster"
 )
 
+const adviceAfterLockLoss = "Unless maxHold or the application ended the term, the sidecar was away for longer than leaseDuration"
+
 // lostLockError means that the new sidecar works, but has not resumed a lock that the pod had to keep.
 type lostLockError struct{ lock, token string }
 
@@ -48,16 +50,9 @@ func (u *upgrader) restartSidecar(s step) error {
 		return err
 	case errors.As(err, &lostLockError{}):
 		// Do not roll back, because the old image would not regain the lock.
-		return fmt.Errorf("%v has the new sidecar, but %w\n%s", s.pod, err, adviceAfterLockLoss(s.pod))
+		return fmt.Errorf("%v has the new sidecar, but %w\n%s", s.pod, err, adviceAfterLockLoss)
 	}
 	return fmt.Errorf("%v did not recover with the new sidecar: %w\n%s", s.pod, err, u.rollBack(s))
-}
-
-func adviceAfterLockLoss(pod cluster.Pod) string {
-	if pod.StartsOnlyWhenHoldingLocks() {
-		return "Its application may run WITHOUT THE LOCK: delete the pod now"
-	}
-	return "Unless maxHold or the application ended the term, the sidecar was away for longer than leaseDuration"
 }
 
 // detectSidecarFailure returns why the pod's new sidecar has failed, or nil if it may still start.
@@ -128,7 +123,7 @@ func (u *upgrader) rollBack(s step) string {
 	})
 	switch {
 	case errors.As(err, &lostLockError{}):
-		return fmt.Sprintf("Its old sidecar runs again, but %v\n%s", err, adviceAfterLockLoss(pod))
+		return fmt.Sprintf("Its old sidecar runs again, but %v\n%s", err, adviceAfterLockLoss)
 	case err != nil:
 		return fmt.Sprintf("It has its old image again, but %v\nSee %s, and delete the pod", err, describe)
 	}
@@ -178,18 +173,13 @@ func (s step) checkPodRecoveredFromRestart(current cluster.Pod) error {
 		switch {
 		case isKept && takesPart && current.FencingToken(lock) != s.pod.FencingToken(lock):
 			return permanentError{lostLockError{lock, s.pod.FencingToken(lock)}}
-		case s.pod.StartsOnlyWhenHoldingLocks() && len(s.lostLocks) > 0:
-			// Do not require the pod to hold or campaign for this lock. It has lost a lock as planned, and with the
-			// start policy WhenHeld it reacquires its locks one at a time. So it may not have reached this one yet.
 		case !takesPart && s.pod.HoldsOrCampaigns(lock):
 			return fmt.Errorf("the sidecar neither holds %s nor campaigns for it: %q", lock, current.LockCondition(lock).DisplayMessage())
 		}
 	}
-	// A pod that was planned to lose a lock may stay unready. With a readiness gate only a holder is Ready, and with
-	// the start policy WhenHeld only a holder passes its startup probe.
+	// A pod that was planned to lose a lock may stay unready, because with a readiness gate only a holder is Ready.
 	isNoLonger := func(kind string) bool { return s.pod.IsConditionTrue(kind) && !current.IsConditionTrue(kind) }
-	losesNone := len(s.lostLocks) == 0
-	if losesNone && isNoLonger("Ready") || (losesNone || !s.pod.StartsOnlyWhenHoldingLocks()) && isNoLonger("ContainersReady") {
+	if len(s.lostLocks) == 0 && isNoLonger("Ready") || isNoLonger("ContainersReady") {
 		return errors.New("the pod is not Ready")
 	}
 	return nil

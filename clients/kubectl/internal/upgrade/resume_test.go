@@ -13,7 +13,7 @@ var podsThatSaveLeases = map[string]podChange{
 
 func TestHolderKeepsItsLockIfItsPodCanSaveLeases(t *testing.T) {
 	for name, kind := range podsThatSaveLeases {
-		f := newFakeCluster(newPod("a-1", "plain", kind, withStartWhenHeld, holding("plain")))
+		f := newFakeCluster(newPod("a-1", "plain", kind, holding("plain")))
 
 		out := f.mustUpgrade(t, options{})
 
@@ -24,16 +24,14 @@ func TestHolderKeepsItsLockIfItsPodCanSaveLeases(t *testing.T) {
 	}
 }
 
-func TestWhenHeldHolderIsSkippedIfItsPodCannotSaveLeases(t *testing.T) {
-	for _, image := range []string{"v1", "forgetful"} {
-		f := newFakeCluster(newPod("a-1", "plain", withoutStateVolume, withStartWhenHeld, withSidecarImage(image), holding("plain")))
+func TestWhenHeldHolderWithoutStopIsLeftAlone(t *testing.T) {
+	f := newFakeCluster(newPod("a-1", "plain", withStartWhenHeld, holding("plain")))
 
-		out, err := f.runUpgrade(background, options{})
+	out, err := f.runUpgrade(background, options{})
 
-		assertLines(t, f.calls)
-		if err != skippedPodsError(1) || !strings.Contains(out, "its application runs on without plain, because the pod has nowhere to save leases;") {
-			t.Errorf("%s: got %v and\n%s", image, err, out)
-		}
+	assertLines(t, f.calls)
+	if err != skippedPodsError(1) || !strings.Contains(out, "without holdfast.dev/on-lost: Stop") {
+		t.Errorf("got %v and\n%s", err, out)
 	}
 }
 
@@ -46,9 +44,9 @@ func TestNoPodChangesFromOrToAnImageThatCannotResumeLeases(t *testing.T) {
 					"run kubectl -n shop rollout restart deployment/b"},
 			} {
 				t.Run(name+" from "+test.from+" to "+test.to, func(t *testing.T) {
-					f := newFakeCluster(newPod("a-1", "other"), newPod("b-1", "plain", kind, withStartWhenHeld, withSidecarImage(test.from), holding("plain")))
+					f := newFakeCluster(newPod("a-1", "other"), newPod("b-1", "plain", kind, withSidecarImage(test.from), holding("plain")))
 
-					_, err := f.runUpgrade(background, options{image: test.to, acceptedRisks: []risk{riskNoHolder, riskLostKeys, riskRunsWithoutLock}})
+					_, err := f.runUpgrade(background, options{image: test.to, acceptedRisks: []risk{riskNoHolder, riskLostKeys}})
 
 					assertError(t, err, old+" does not start", "exit code 2", test.advice, "No pod was changed")
 					assertLines(t, f.calls)

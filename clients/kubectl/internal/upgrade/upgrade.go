@@ -30,7 +30,6 @@ type clusterAPI interface {
 	RequestHandOver(holder cluster.Pod, lock, successor string) error
 	RemoveHandOverRequest(pod cluster.Pod, lock string) error
 	CreatePod(namespace string, manifest cluster.Object, dryRun bool) (cluster.Pod, error)
-	DeletePod(pod cluster.Pod) error
 	DeletePodByName(namespace, name string) error
 }
 
@@ -89,13 +88,10 @@ func (u *upgrader) prepare(ctx context.Context) ([][]step, error) {
 		u.printLine("--", "no pod with a sidecar is selected; choose pods with -n, -A and -l")
 		return nil, nil
 	}
-	// The image that the webhook injects is the default target, so it must be known unless --image is given. With
-	// --image, it is only needed to tell whether a deleted pod would be recreated with the target image.
-	if u.planner.injectedImage, err = u.injectedImage(all); u.image == "" {
-		if err != nil {
+	if u.image == "" {
+		if u.planner.image, err = u.injectedImage(all); err != nil {
 			return nil, fmt.Errorf("the webhook did not say which image new pods get: %w\nCheck that the operator runs, or use --image", err)
 		}
-		u.planner.image = u.planner.injectedImage
 	}
 	u.printLine("", "image: %s", u.planner.image)
 
@@ -242,8 +238,6 @@ func (u *upgrader) executeStep(ctx context.Context, s step, pods []cluster.Pod) 
 		}
 	case s.action == actionRestartSidecar:
 		err = u.restartSidecar(s)
-	case s.action == actionReplacePod:
-		err = u.replacePod(ctx, s, pods)
 	case s.action == actionAwaitSidecar:
 		err = u.awaitSidecar(ctx, s)
 	}
@@ -324,38 +318,6 @@ func fencingTokens(pods []cluster.Pod, lock string) []string {
 		}
 	}
 	return all
-}
-
-// replacePod deletes a pod, and waits until it is terminating and a new pod of the workload runs its sidecar.
-func (u *upgrader) replacePod(ctx context.Context, s step, podsBeforeStep []cluster.Pod) error {
-	if err := u.api.DeletePod(s.pod); err != nil {
-		return fmt.Errorf("%v cannot be deleted: %w", s.pod, err)
-	}
-	u.printLine("", "%v", s)
-	isReplacement := func(pod cluster.Pod) bool {
-		return pod.Workload() == s.pod.Workload() && pod.IsSidecarRunning() &&
-			!slices.ContainsFunc(podsBeforeStep, func(old cluster.Pod) bool { return old.Metadata.UID == pod.Metadata.UID })
-	}
-	// A new pod alone does not prove the replacement, because it may come from a scale-up. So also check that the old
-	// pod is terminating: a proxy in front of the API server may acknowledge a deletion without forwarding it.
-	stays := func(pod cluster.Pod) bool {
-		return pod.Metadata.UID == s.pod.Metadata.UID && !pod.IsTerminatingOrFinished()
-	}
-	err := u.pollUntil(ctx, func() error {
-		switch pods, err := u.api.PodsWithInjectLabel(cluster.Scope{Namespace: s.pod.Metadata.Namespace}, ""); {
-		case err != nil:
-			return err
-		case slices.ContainsFunc(pods, stays):
-			return errors.New("the pod is not ending")
-		case !slices.ContainsFunc(pods, isReplacement):
-			return errors.New("no new pod runs its sidecar")
-		}
-		return nil
-	})
-	if err != nil {
-		return fmt.Errorf("%v was deleted, but %w\nSee kubectl -n %s events", s.pod, err, s.pod.Metadata.Namespace)
-	}
-	return nil
 }
 
 func (u *upgrader) awaitSidecar(ctx context.Context, s step) error {

@@ -87,12 +87,6 @@ func TestHandOverThatDoesNotHappenLeavesTheHolderAlone(t *testing.T) {
 	assertLines(t, f.calls, "patch a-2 v2", "hand plain from a-1 to a-2", "remove the request")
 }
 
-func TestWaitingPodIsReplacedBeforeTheHolderRestarts(t *testing.T) {
-	f := newFakeCluster(newPod("a-1", "plain", withStartWhenHeld, holding("plain")), newPod("a-2", "plain", waitingForLock))
-	f.mustUpgrade(t, options{})
-	assertLines(t, f.calls, "delete a-2", "patch a-1 v2")
-}
-
 func TestFollowerThatHasJustGotTheLockIsPlannedAgain(t *testing.T) {
 	f := holderAndFollower(withoutStateVolume)
 	f.interceptOnce("patch a-2", func() error {
@@ -161,9 +155,9 @@ func TestFailedRestoreSaysHowToDoIt(t *testing.T) {
 
 // The condition of the old sidecar still shows the old token when the new one has started.
 func TestNewTokenStopsTheUpgrade(t *testing.T) {
-	f := newFakeCluster(newPod("a-1", "plain", withStartWhenHeld, holding("plain")), newPod("b-1", "other"))
+	f := newFakeCluster(newPod("a-1", "plain", holding("plain")), newPod("b-1", "other"))
 	_, err := f.runUpgrade(background, options{image: "forgetful", skipImageCheck: true})
-	assertError(t, err, "no longer holds plain with token 7", "WITHOUT THE LOCK")
+	assertError(t, err, "no longer holds plain with token 7", "away for longer than leaseDuration")
 	assertLines(t, f.calls, "patch a-1 forgetful")
 }
 
