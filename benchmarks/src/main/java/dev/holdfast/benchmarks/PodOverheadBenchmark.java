@@ -32,7 +32,8 @@ record PodOverheadBenchmark(Contestants allContestants) implements Row {
                 INJECT_LABEL + ", annotations: {holdfast.dev/locks: leader, holdfast.dev/start: Immediately}"),
         WHEN_HELD(
                 "with `start: WhenHeld`, of a free lock",
-                INJECT_LABEL + ", annotations: {holdfast.dev/locks: free, holdfast.dev/start: WhenHeld}");
+                INJECT_LABEL + ", annotations: {holdfast.dev/locks: free, holdfast.dev/start: WhenHeld,"
+                        + " holdfast.dev/on-lost: Stop}");
 
         private final String text;
         private final String metadata;
@@ -61,7 +62,7 @@ record PodOverheadBenchmark(Contestants allContestants) implements Row {
         kubectl.output("create", "namespace", kubectl.namespace());
         try {
             kubectl.create(LOCK_MANIFEST.formatted("leader", "Leader"));
-            kubectl.create(LOCK_MANIFEST.formatted("free", "Leader"));
+            kubectl.create(LOCK_MANIFEST.formatted("free", "Leader, leaseDuration: 30s"));
             kubectl.create(LOCK_MANIFEST.formatted("keys", "Mutex"));
             kubectl.output("wait", "distributedlocks", "--all", "--for=condition=Ready", "--timeout=2m");
             var rounds = quick ? 3 : 8;
@@ -174,6 +175,8 @@ record PodOverheadBenchmark(Contestants allContestants) implements Row {
             kind: Pod
             metadata: {name: %s, %s}
             spec:
+              restartPolicy: Never
+              terminationGracePeriodSeconds: 5
               containers:
                 - name: app
                   image: %s

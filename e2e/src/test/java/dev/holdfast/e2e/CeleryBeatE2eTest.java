@@ -214,17 +214,11 @@ class CeleryBeatE2eTest extends NamespacePerExample {
     }
 
     @Test
-    void logShowsTheOverlapOfWhenHeld() throws Exception {
-        start(
-                "beat-when-held",
-                yaml -> yaml.replace(PROBE, "          command: [celery, -A, tasks, beat]\n")
-                        .replace("locks: beat", "locks: beat\n        holdfast.dev/start: WhenHeld"));
-        NodeShell shell = NodeShell.start(kube, Images.app());
-        Step holder = beat.awaitSteps(_ -> true);
+    void logShowsTheOverlapWithoutHoldfastRun() throws Exception {
+        start("beat-unguarded", yaml -> yaml.replace(PROBE, "          command: [celery, -A, tasks, beat]\n"));
 
-        shell.signal("STOP", beat.pod(holder.pod()), "holdfast");
-        beat.awaitSteps(step -> !step.pod().equals(holder.pod()));
-        shell.signal("CONT", beat.pod(holder.pod()), "holdfast");
+        Step first = beat.awaitSteps(_ -> true);
+        beat.awaitSteps(step -> !step.pod().equals(first.pod()));
 
         assertThat(beat.overlappingSteps()).isNotEmpty();
     }

@@ -87,8 +87,7 @@ class ExposureFaultsE2eTest {
                 scene("a worker waits beside a holder that never asks", () -> waitingWorker(shared)),
                 scene("open ports without a probe are no alarm", this::unprobedPorts),
                 scene("a pause and a standDown are no alarm", () -> pauseAndStandDown(shared)),
-                scene("holdfast-run is no alarm", this::supervised),
-                scene("WhenHeld is no alarm", this::whenHeld));
+                scene("holdfast-run is no alarm", this::supervised));
     }
 
     private DynamicTest scene(String name, Runnable steps) {
@@ -311,16 +310,6 @@ class ExposureFaultsE2eTest {
                                 "httpGet: {port: http}, periodSeconds: 2",
                                 "exec: {command: [/tmp/holdfast-run, --ready, run]}"));
         assertStaysInOrder("run");
-    }
-
-    private void whenHeld() {
-        locks.applyLock("held", SERVICE);
-        locks.deploy(
-                "held",
-                2,
-                "held",
-                yaml -> yaml.replace("annotations: {", "annotations: {holdfast.dev/start: WhenHeld, "));
-        assertStaysInOrder("held");
     }
 
     private void assertStaysInOrder(String lock) {

@@ -40,7 +40,7 @@ class FittedSidecarE2eTest extends NamespacePerExample {
                 apiVersion: holdfast.dev/v1alpha1
                 kind: DistributedLock
                 metadata: {name: books}
-                spec: {}
+                spec: {leaseDuration: 24s}
                 """);
 
         applyPod("first");
@@ -71,8 +71,9 @@ class FittedSidecarE2eTest extends NamespacePerExample {
                 metadata:
                   name: %s
                   labels: {holdfast.dev/inject: "true"}
-                  annotations: {holdfast.dev/locks: books, holdfast.dev/start: WhenHeld}
+                  annotations: {holdfast.dev/locks: books, holdfast.dev/start: WhenHeld, holdfast.dev/on-lost: Stop}
                 spec:
+                  restartPolicy: Never
                   terminationGracePeriodSeconds: 2
                   containers:
                     - name: app

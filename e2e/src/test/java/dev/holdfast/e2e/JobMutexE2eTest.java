@@ -68,7 +68,7 @@ class JobMutexE2eTest {
                   template:
                     metadata:
                       labels: {app: misplaced}
-                      annotations: {holdfast.dev/locks: nightly, holdfast.dev/start: WhenHeld}
+                      annotations: {holdfast.dev/locks: nightly, holdfast.dev/start: WhenHeld, holdfast.dev/on-lost: Stop}
                     spec:
                       restartPolicy: Never
                       containers: [{name: work, image: never-pulled}]
@@ -161,7 +161,7 @@ class JobMutexE2eTest {
                 apiVersion: holdfast.dev/v1alpha1
                 kind: DistributedLock
                 metadata: {name: minutely}
-                spec: {leaseDuration: 3s}
+                spec: {leaseDuration: 30s}
                 """);
         kube.apply("""
                 apiVersion: batch/v1
@@ -176,8 +176,9 @@ class JobMutexE2eTest {
                       template:
                         metadata:
                           labels: {app: minutely, holdfast.dev/inject: "true"}
-                          annotations: {holdfast.dev/locks: minutely, holdfast.dev/start: WhenHeld}
+                          annotations: {holdfast.dev/locks: minutely, holdfast.dev/start: WhenHeld, holdfast.dev/on-lost: Stop}
                         spec:
+                          terminationGracePeriodSeconds: 5
                           restartPolicy: Never
                           containers:
                             - name: work

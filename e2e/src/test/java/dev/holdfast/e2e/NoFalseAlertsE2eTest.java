@@ -66,9 +66,7 @@ class NoFalseAlertsE2eTest {
         team.applyLock("leader", "exposure: {service: {ports: [{port: 80}]}}");
         team.applyLock("shards", "mode: Shards, shards: " + SHARDS);
         team.applyLock("keys", "mode: Mutex");
-        team.applyLock("gated", "");
         team.applyApp("app", "leader,shards,keys", WORK);
-        team.applyApp("gated", "gated", AlertNamespace.IDLE_SCRIPT, "holdfast.dev/start: WhenHeld", "");
         scale(3);
         assertQuietAfter("the first deployment", 3);
         assertThatTheHeapRuleSeesAllProcesses();
@@ -128,10 +126,10 @@ class NoFalseAlertsE2eTest {
     private void assertQuietAfter(String event, int replicas) {
         team.kubectl("rollout status deployment");
         prometheus.awaitScrapes();
-        prometheus.awaitMatch("count(%s) == %d and sum(%s) == 2 and sum(%s) == %d"
+        prometheus.awaitMatch("count(%s) == %d and sum(%s) == 1 and sum(%s) == %d"
                 .formatted(
                         team.seriesSelector("holdfast_lock_held"),
-                        replicas + 1,
+                        replicas,
                         team.seriesSelector("holdfast_lock_held"),
                         team.seriesSelector("holdfast_shard_held"),
                         SHARDS));

@@ -101,7 +101,7 @@ class WhenHeldStartE2eTest extends NamespacePerExample {
                 apiVersion: holdfast.dev/v1alpha1
                 kind: DistributedLock
                 metadata: {name: books}
-                spec: {}
+                spec: {leaseDuration: 24s}
                 """);
         // The API server refuses bare pods until then.
         Site.eventually("the service account")
@@ -121,7 +121,7 @@ class WhenHeldStartE2eTest extends NamespacePerExample {
                   namespace: %s
                   name: %s
                   labels: {holdfast.dev/inject: "true"}
-                  annotations: {holdfast.dev/locks: books, holdfast.dev/start: WhenHeld}
+                  annotations: {holdfast.dev/locks: books, holdfast.dev/start: WhenHeld, holdfast.dev/on-lost: Stop}
                 spec:
                   restartPolicy: Never
                   terminationGracePeriodSeconds: 2

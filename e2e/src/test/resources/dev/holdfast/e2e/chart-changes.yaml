@@ -30,6 +30,12 @@ kind: DistributedLock
 metadata: {name: pay, namespace: holdfast-e2e-values-sets}
 spec: {nodeSet: shared}
 ---
+# Only dry runs use this lock. It is never Ready, because the lease that a WhenHeld pod needs is too long for the Redis nodes.
+apiVersion: holdfast.dev/v1alpha1
+kind: DistributedLock
+metadata: {name: gated, namespace: holdfast-e2e-values-sets}
+spec: {leaseDuration: 24s, exposure: {readinessGate: Holder}}
+---
 apiVersion: holdfast.dev/v1alpha1
 kind: RedisNodeSet
 metadata: {name: shared, namespace: holdfast-e2e-values-sets}

@@ -50,17 +50,16 @@ record AlertNamespace(Installation installation, Kube kube) implements AutoClose
 
     /** Applies a Deployment of one pod that names these locks, and runs a bash script. */
     void applyApp(String name, String locks, String script) {
-        applyApp(name, locks, script, "", "");
+        applyApp(name, locks, script, "");
     }
 
     /**
      * Like {@link #applyApp(String, String, String)}, with more lines for the pod. The script finds the URL of the locks in
      * {@code $LOCKS}, and a folder that survives restarts in {@code /state}.
      *
-     * @param annotation a line of the pod's annotations
      * @param podSpec lines of the pod's spec, right after its containers
      */
-    void applyApp(String name, String locks, String script, String annotation, String podSpec) {
+    void applyApp(String name, String locks, String script, String podSpec) {
         kube.apply("""
                 apiVersion: apps/v1
                 kind: Deployment
@@ -73,12 +72,11 @@ record AlertNamespace(Installation installation, Kube kube) implements AutoClose
                       labels: {app: %1$s, holdfast.dev/inject: "true"}
                       annotations:
                         holdfast.dev/locks: %2$s
-                        %3$s
                     spec:
                       volumes: [{name: state, emptyDir: {}}]
                       containers:
                         - name: app
-                          image: %4$s
+                          image: %3$s
                           env: [{name: LOCKS, value: $(HOLDFAST_URL)/v1/locks}]
                           volumeMounts: [{name: state, mountPath: /state}]
                           command:
@@ -87,11 +85,11 @@ record AlertNamespace(Installation installation, Kube kube) implements AutoClose
                             - |
                               trap exit TERM
                               {
-                %5$s
+                %4$s
                               } &
                               wait
-                %6$s
-                """.formatted(name, locks, annotation, Images.app(), script.indent(16), podSpec.indent(6)));
+                %5$s
+                """.formatted(name, locks, Images.app(), script.indent(16), podSpec.indent(6)));
     }
 
     /** Starts a pod with independent Redis servers on the ports from 6380 up, behind a Service of the same name. */

@@ -83,12 +83,12 @@ final class AlertScenarios {
     }
 
     private static AlertScenario holderCutOffFromRedis() {
-        return AlertScenario.of(
-                        "cut-off", "HoldfastPodRunsWithoutLock", "HoldfastLeaseLost", "HoldfastPodWithoutQuorum")
+        return AlertScenario.of("cut-off", "HoldfastLeaseLost", "HoldfastPodWithoutQuorum")
                 .given(it -> {
                     it.applyLock("work", "");
-                    it.applyApp("holder", "work", IDLE_SCRIPT, "holdfast.dev/start: WhenHeld", "");
+                    it.applyApp("holder", "work", IDLE_SCRIPT);
                     it.awaitPod("holder");
+                    it.kubectl("wait dlock/work --for=condition=Held --timeout=4m");
                     it.applyApp("standby", "work", IDLE_SCRIPT);
                 })
                 .when((it, prometheus) -> {
@@ -142,7 +142,6 @@ final class AlertScenarios {
                             "second",
                             "work,shards",
                             poll,
-                            "",
                             "hostAliases: [{ip: %s, hostnames: [redis.%s.svc]}]"
                                     .formatted(it.awaitPod("other").getStatus().getPodIP(), it.name()));
                 });
@@ -215,7 +214,7 @@ final class AlertScenarios {
                             """;
                     String second = "  - {name: second, image: %s, command: [bash, -c, 'trap exit TERM; %s & wait']}"
                             .formatted(Images.app(), IDLE_SCRIPT);
-                    it.applyApp("app", "orphaned,limited", script, "", second);
+                    it.applyApp("app", "orphaned,limited", script, second);
                 });
     }
 
@@ -320,12 +319,7 @@ final class AlertScenarios {
         return AlertScenario.of("app-image", "HoldfastPodsPending")
                 .given(it -> {
                     it.applyLock("work", "");
-                    it.applyApp(
-                            "app",
-                            "work",
-                            IDLE_SCRIPT,
-                            "holdfast.dev/start: WhenHeld",
-                            "  - {name: worker, image: holdfast-e2e/missing:local}");
+                    it.applyApp("app", "work", IDLE_SCRIPT, "  - {name: worker, image: holdfast-e2e/missing:local}");
                 })
                 .when((it, _) -> it.kubectl("wait dlock/work --for=condition=Held --timeout=4m"));
     }
@@ -333,7 +327,7 @@ final class AlertScenarios {
     private static AlertScenario unschedulablePod() {
         return AlertScenario.of("no-node", "HoldfastPodsPending").given(it -> {
             it.applyLock("shards", "mode: Shards, shards: 2");
-            it.applyApp("app", "shards", IDLE_SCRIPT, "", "nodeSelector: {pool: missing}");
+            it.applyApp("app", "shards", IDLE_SCRIPT, "nodeSelector: {pool: missing}");
         });
     }
 
@@ -431,10 +425,9 @@ final class AlertScenarios {
                             "current",
                             "shards",
                             "while sleep 2; do curl -so /dev/null $LOCKS/shards; done",
-                            "",
                             "nodeName: node1");
                     it.awaitPod("current");
-                    it.applyApp("behind", "shards", IDLE_SCRIPT, "", "nodeName: node3");
+                    it.applyApp("behind", "shards", IDLE_SCRIPT, "nodeName: node3");
                 })
                 .when((it, _) -> {
                     it.awaitPod("behind");
@@ -449,7 +442,7 @@ final class AlertScenarios {
                 .in(CLUSTER_WIDE)
                 .given(it -> {
                     it.applyLock("work", "");
-                    it.applyApp("app", "work", IDLE_SCRIPT, "", "nodeName: node1");
+                    it.applyApp("app", "work", IDLE_SCRIPT, "nodeName: node1");
                 })
                 .when((it, _) -> {
                     try (Kube operator = it.installation().operator()) {

@@ -6,15 +6,11 @@ import static dev.holdfast.e2e.Figure.SERVICE;
 import static dev.holdfast.e2e.Figure.UNANSWERED;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.holdfast.e2e.Timeline.Heartbeat;
 import dev.holdfast.e2e.Timeline.PollResult;
 import dev.holdfast.e2e.TrialApp.Revision;
 import dev.holdfast.e2e.TrialApp.Trait;
 import dev.holdfast.e2e.WorkLog.Step;
 import io.fabric8.kubernetes.api.model.Pod;
-import io.fabric8.kubernetes.client.dsl.base.PatchContext;
-import io.fabric8.kubernetes.client.dsl.base.PatchType;
-import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.stream.Stream;
@@ -131,16 +127,7 @@ final class Incidents {
                         .withTraits(Trait.RESOURCE_LIMITS)
                         .withBounds(GapBounds.EXPIRED_AFTER_KILL),
                 Incident.of("sidecar-killed-twice", "the holder's sidecar is killed twice", Incidents::killSidecarTwice)
-                        .withBounds(GapBounds.EXPIRED),
-                Incident.of(
-                                "when-held",
-                                "with `WhenHeld`, a release has no image, and its pod gets the lock",
-                                Incidents::releaseWithoutImageAndProvideIt)
-                        .withTraits(Trait.WHEN_HELD)
-                        // The manual promises no time. A minute of failed probes and two starts of a JVM are part of
-                        // it.
-                        .withAims(GAP.atMost(100))
-                        .withCheck(Incidents::badPodNeverStarts));
+                        .withBounds(GapBounds.EXPIRED));
     }
 
     private static List<Incident> ofHoldfast() {
@@ -306,18 +293,6 @@ final class Incidents {
         trial.observeFor(Workers.LEASE.plusSeconds(1)); // Beyond the grace period, and beyond all earlier promises.
     }
 
-    /** The operator hands the lock over to the new pod, because that cannot start without it. */
-    private static void releaseWithoutImageAndProvideIt(Trial trial) {
-        trial.rollOut(Revision.WITHOUT_IMAGE);
-        trial.awaitNextHolder();
-        Kube kube = trial.kube();
-        kube.client()
-                .resource(trial.pods(Revision.WITHOUT_IMAGE).getFirst())
-                .patch(PatchContext.of(PatchType.STRATEGIC_MERGE), """
-                        {"spec":{"containers":[{"name":"app","image":"%s"}]}}""".formatted(Images.app()));
-        trial.observeFor(Duration.ofSeconds(5));
-    }
-
     private static void pause(Trial trial) {
         trial.site().injectFault("pause", trial.victim());
         trial.awaitNextHolder();
@@ -349,13 +324,5 @@ final class Incidents {
                 .findFirst()
                 .orElseThrow();
         assertThat(next.at()).as("the first step of the next holder").isAfter(timeline.endOfProcess(steps.getFirst()));
-    }
-
-    private static void badPodNeverStarts(Trial trial, Timeline timeline) {
-        String bad = trial.pods(Revision.WITHOUT_IMAGE).getFirst().getMetadata().getName();
-        assertThat(timeline.heartbeats())
-                .as("applications that ran, although the image came after the lock had left")
-                .extracting(Heartbeat::pod)
-                .doesNotContain(bad);
     }
 }

@@ -129,10 +129,26 @@ final class RunningChart implements AutoCloseable {
         return pods.size() == 3 ? pods : List.of();
     }
 
-    /** Returns a WhenHeld pod as the API server admits it in a dry run, or nothing if it refuses the pod. */
+    /** Returns a pod as the API server admits it in a dry run, or nothing if it refuses the pod. */
     List<JsonNode> newPod() {
-        CommandResult run =
-                dryRun(SHOP_NAMESPACE, pod("new", INJECT_LABEL, "holdfast.dev/start: WhenHeld"), " -o json");
+        return admit(SHOP_NAMESPACE, pod("new", INJECT_LABEL, ""));
+    }
+
+    /** Like {@link #newPod}, for a pod with the start policy {@code WhenHeld}. */
+    List<JsonNode> newWhenHeldPod() {
+        return admit(EXTERNAL_SET_NAMESPACE, """
+                apiVersion: v1
+                kind: Pod
+                metadata:
+                  name: new
+                  labels: {%s}
+                  annotations: {holdfast.dev/locks: gated, holdfast.dev/start: WhenHeld, holdfast.dev/on-lost: Stop}
+                spec: {restartPolicy: Never, terminationGracePeriodSeconds: 2, containers: [{name: app, image: app}]}
+                """.formatted(INJECT_LABEL));
+    }
+
+    private List<JsonNode> admit(String namespace, String pod) {
+        CommandResult run = dryRun(namespace, pod, " -o json");
         // Warnings come before the object.
         return run.succeeded()
                 ? List.of(Kube.json(run.output().substring(run.output().indexOf("{\n"))))
@@ -283,16 +299,18 @@ final class RunningChart implements AutoCloseable {
     }
 
     List<String> applyOfBlockedRollout() {
-        return List.of(dryRun(SHOP_NAMESPACE, """
+        return List.of(
+                dryRun(EXTERNAL_SET_NAMESPACE, """
                 apiVersion: apps/v1
                 kind: Deployment
                 metadata: {name: blocked}
                 spec:
+                  replicas: 3
                   selector: {matchLabels: {%1$s}}
                   template:
                     metadata:
                       labels: {%1$s}
-                      annotations: {holdfast.dev/locks: pay, holdfast.dev/start: WhenHeld}
+                      annotations: {holdfast.dev/locks: gated}
                     spec: {containers: [{name: app, image: app}]}
                 """.formatted(INJECT_LABEL), "").output());
     }

@@ -52,10 +52,10 @@ record ScriptApp(String name, Set<Trait> traits) implements TrialApp {
                   template:
                     metadata:
                       labels: {trial: %1$s, release: %4$s, holdfast.dev/inject: "true"}
-                      annotations: {holdfast.dev/locks: %1$s, holdfast.dev/start: %5$s}
+                      annotations: {holdfast.dev/locks: %1$s}
                     spec:
-                      terminationGracePeriodSeconds: %6$d
-                      affinity: {%7$s}
+                      terminationGracePeriodSeconds: %5$d
+                      affinity: {%6$s}
                       topologySpreadConstraints:
                         - topologyKey: kubernetes.io/hostname
                           maxSkew: 1
@@ -64,26 +64,25 @@ record ScriptApp(String name, Set<Trait> traits) implements TrialApp {
                           labelSelector: {matchLabels: {trial: %1$s, release: %4$s}}
                       containers:
                         - name: app
-                          image: %8$s
-                          imagePullPolicy: %9$s
-                          command: %10$s
+                          image: %7$s
+                          imagePullPolicy: %8$s
+                          command: %9$s
                           env:
                             - {name: SIGNS, value: "yes"}
-                            - {name: DEAF, value: "%11$s"}
-                            - {name: HEALTH, value: "%12$s"}
-                          resources: {%13$s}
-                          lifecycle: {%14$s}
+                            - {name: DEAF, value: "%10$s"}
+                            - {name: HEALTH, value: "%11$s"}
+                          resources: {%12$s}
+                          lifecycle: {%13$s}
                           volumeMounts: [{name: app, mountPath: /app}, {name: steps, mountPath: /steps}]
                       volumes:
                         - {name: app, configMap: {name: worker}}
-                        - {name: steps, hostPath: {path: %15$s, type: DirectoryOrCreate}}
+                        - {name: steps, hostPath: {path: %14$s, type: DirectoryOrCreate}}
                 """.formatted(
                         name,
                         replicas,
                         // A container that crashes may be Ready for a moment, and the rollout would go on.
                         revision.canStart() ? 0 : 60,
                         revision,
-                        traits.contains(Trait.WHEN_HELD) ? "WhenHeld" : "Always",
                         graceSeconds(),
                         victim.map(machine -> affinity(revision, machine)).orElse(""),
                         revision == Revision.WITHOUT_IMAGE ? "holdfast-e2e/missing:local" : Images.app(),

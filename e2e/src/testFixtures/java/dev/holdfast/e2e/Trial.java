@@ -129,16 +129,14 @@ final class Trial implements AutoCloseable {
                         pods -> pods.size() == count
                                 && pods.stream().allMatch(this::isCandidate)
                                 && (!competitor.hasSidecar() || pods.stream().anyMatch(this::holds)));
-        if (!app.traits().contains(Trait.WHEN_HELD)) {
-            List<String> good = pods().stream()
-                    .filter(pod -> revision(pod).canStart())
-                    .map(pod -> pod.getMetadata().getName())
-                    .toList();
-            awaitLog(
-                    "signs of " + good,
-                    log -> good.stream().noneMatch(pod -> log.heartbeatsOf(pod).isEmpty()),
-                    Duration.ZERO);
-        }
+        List<String> good = pods().stream()
+                .filter(pod -> revision(pod).canStart())
+                .map(pod -> pod.getMetadata().getName())
+                .toList();
+        awaitLog(
+                "signs of " + good,
+                log -> good.stream().noneMatch(pod -> log.heartbeatsOf(pod).isEmpty()),
+                Duration.ZERO);
     }
 
     private boolean holds(Pod pod) {

@@ -29,7 +29,6 @@ sealed interface TrialApp permits ScriptApp, ElectorApp {
         HEALTH_CHECK,
         /** Has limits for memory and disk, which protect this computer. */
         RESOURCE_LIMITS,
-        WHEN_HELD,
         /** Has a readiness probe, and serves a caller through its lock's Service. Its gap is that of the responses. */
         SERVES_TRAFFIC,
         /** Requests 850m, and has {@link BusyLoops}. */

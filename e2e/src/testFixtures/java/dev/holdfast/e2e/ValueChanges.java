@@ -190,7 +190,9 @@ final class ValueChanges {
                 row(
                         "sidecar.waitContainer",
                         "false",
-                        without("holdfast-wait", newPod("/spec/initContainers")),
+                        without(
+                                "holdfast-wait",
+                                chart -> RunningChart.valuesAt(chart.newWhenHeldPod(), "/spec/initContainers")),
                         "lacks"),
                 row("webhook.failurePolicy", "Fail", webhooks("/failurePolicy"), "Fail"),
                 row("policies.injected.enabled", "false", RunningChart::podWithoutLabel, "created"),
