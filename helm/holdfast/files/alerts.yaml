@@ -88,19 +88,6 @@ groups:
             stopped. The condition Degraded of each lock names the pod, and so does kubectl holdfast why -A. Read the log of its
             application, and then delete the pod.
           runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastholderwithoutworker
-      - alert: HoldfastPodRunsWithoutLock
-        # The status of a pod may lag behind its sidecar for some seconds.
-        expr: |-
-          max(holdfast_locks_with_unguarded_pods) > 0
-        for: 1m
-        labels:
-          severity: critical
-        annotations:
-          summary: '{{ $value }} locks have a pod that runs without holding them'
-          description: >-
-            Pods with holdfast.dev/start: WhenHeld run without their lock, so they may work beside the holder. The condition Degraded
-            of each lock names the pods, and so does kubectl holdfast why -A. Delete them, unless their application asks its sidecar.
-          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastpodrunswithoutlock
       - alert: HoldfastPodWithoutSidecar
         # A restart of the sidecar takes less time.
         expr: |-

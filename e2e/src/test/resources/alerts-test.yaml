@@ -1400,27 +1400,6 @@ tests:
           - labels: 'ALERTS{alertname="HoldfastHolderWithoutWorker", alertstate="firing", severity="critical"}'
             value: 1
 
-  - name: a pod runs without its lock
-    interval: 15s
-    input_series:
-      - series: 'holdfast_locks_with_unguarded_pods{pod="leading"}'
-        values: '0x7 1x8'
-    promql_expr_test:
-      - expr: 'ALERTS{alertname="HoldfastPodRunsWithoutLock", alertstate="firing"}'
-        eval_time: 3m
-        exp_samples:
-          - labels: 'ALERTS{alertname="HoldfastPodRunsWithoutLock", alertstate="firing", severity="critical"}'
-            value: 1
-
-  - name: the status of a WhenHeld pod lags behind its sidecar
-    interval: 15s
-    input_series:
-      - series: 'holdfast_locks_with_unguarded_pods{pod="leading"}'
-        values: '0x10 1x1 0x4'
-    promql_expr_test:
-      - expr: 'ALERTS{alertname="HoldfastPodRunsWithoutLock", alertstate="firing"}'
-        eval_time: 3m
-
   - name: a pod runs without its sidecar
     interval: 15s
     input_series:

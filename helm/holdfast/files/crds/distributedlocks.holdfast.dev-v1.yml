@@ -462,11 +462,10 @@ spec:
               conditions:
                 description: "Every lock has the conditions Ready, NodeSetReady and\
                   \ Held. Degraded appears while a holder does not work or gets no\
-                  \ traffic, pods lack the readiness gate, the Redis nodes contradict\
-                  \ what a pod reports, or a WhenHeld pod runs without the lock. Suspended\
-                  \ appears with spec.suspend, and Preferred with spec.prefer. StandbyReady\
-                  \ appears if clusters share the lock. HandedOver appears with the\
-                  \ annotation holdfast.dev/hand-over."
+                  \ traffic, pods lack the readiness gate, or the Redis nodes contradict\
+                  \ what a pod reports. Suspended appears with spec.suspend, and Preferred\
+                  \ with spec.prefer. StandbyReady appears if clusters share the lock.\
+                  \ HandedOver appears with the annotation holdfast.dev/hand-over."
                 items:
                   properties:
                     lastTransitionTime:

@@ -1,7 +1,7 @@
 {{- include "holdfast.values" . -}}
 {{- if .Values.policies.rolloutWarnings.enabled }}
 {{- /* Makes kubectl apply warn about a Deployment or StatefulSet whose rollout cannot complete because only the holder
-is Ready, or during whose rollout the operator may have to evict a WhenHeld pod. */}}
+is Ready. */}}
 {{- $instead := ", or use exposure.service instead of readinessGate" }}
 {{- $policies := dict "deployments" "holdfast-deployment-rollouts" "statefulsets" "holdfast-statefulset-rollouts" }}
 {{- range $resource, $name := $policies }}
@@ -39,27 +39,16 @@ spec:
           .split(',').map(lock, lock.trim())
     - name: gated
       expression: variables.named && params.spec.?exposure.?readinessGate.orValue('Disabled') == 'Holder'
-    - name: whenHeld
-      expression: >-
-        variables.named && object.spec.template.metadata.?annotations[?'holdfast.dev/start'].orValue('') == 'WhenHeld'
-    # In a rollout, the operator hands a lock over only if it has a readiness gate or a Service.
-    - name: exposed
-      expression: variables.gated || params.spec.?exposure.?service.hasValue()
     - name: holders
       expression: int(params.spec.?holders.orValue(1))
     - name: only
       expression: "variables.holders == 1 ? 'only the holder is' : 'only ' + string(variables.holders) + ' holders are'"
     - name: replicas
       expression: int(object.spec.?replicas.orValue(1))
-    - name: uses
-      expression: >-
-        '{{ if eq $resource "deployments" }}Deployment{{ else }}StatefulSet{{ end }} ' + object.metadata.name + ' uses lock ' + params.metadata.name
     - name: name
-      expression: variables.uses + ' with readinessGate Holder'
-    - name: needsEviction
       expression: >-
-        variables.uses + ' with start WhenHeld: in a rollout, the old holder keeps the lock until the operator' +
-        ' evicts it; unless the application asks its sidecar, '
+        '{{ if eq $resource "deployments" }}Deployment{{ else }}StatefulSet{{ end }} ' + object.metadata.name + ' uses lock ' +
+        params.metadata.name + ' with readinessGate Holder'
     - name: settings
       expression: >-
         dyn(object.spec).?{{ if eq $resource "deployments" }}strategy{{ else }}updateStrategy{{ end }}.?rollingUpdate.orValue({})
@@ -88,15 +77,6 @@ spec:
         variables.name + ': a rollout waits for ' + string(variables.needed) + ' of ' + string(variables.replicas) +
         ' pods to be Ready, and ' + variables.only + '; set strategy.rollingUpdate.maxUnavailable to ' +
         string(variables.replicas - variables.holders) + ' or 100%, or strategy.type to Recreate{{ $instead }}'
-    - expression: >-
-        !variables.whenHeld || !variables.exposed || object.spec.strategy.type == 'Recreate' || variables.needed <= 0
-      messageExpression: variables.needsEviction + 'set strategy.type to Recreate'
-    - expression: >-
-        !variables.whenHeld || variables.exposed || object.spec.strategy.type == 'Recreate' ||
-        variables.needed < variables.holders
-      messageExpression: >-
-        variables.uses + ' with start WhenHeld: a rollout ends the old holder only when a new pod is Ready, and that pod' +
-        ' waits for the lock; set strategy.type to Recreate'
     {{- else }}
     - name: parallel
       expression: object.spec.?podManagementPolicy.orValue('') == 'Parallel'
@@ -113,9 +93,6 @@ spec:
         variables.name + ': a rollout waits for each of ' + string(variables.replicas) +
         ' pods to be Ready, and ' + variables.only + '; set updateStrategy.type to OnDelete, or, if the cluster has that' +
         ' field, updateStrategy.rollingUpdate.maxUnavailable to 100%{{ $instead }}'
-    - expression: >-
-        !variables.whenHeld || !variables.exposed || variables.replicas <= variables.holders
-      messageExpression: variables.needsEviction + 'set replicas to ' + string(variables.holders)
     {{- end }}
 ---
 apiVersion: admissionregistration.k8s.io/v1

@@ -102,11 +102,6 @@ final class OperatorMetrics {
                 currentLoops,
                 loops -> loops.areAllCachesCurrent() ? loops.lockReconciler.countLocksWhoseHolderHasNoLiveWorker() : 0);
         registerCountGauge(
-                "holdfast.locks.with.unguarded.pods",
-                "Locks with a WhenHeld pod that runs without holding them",
-                currentLoops,
-                loops -> loops.areAllCachesCurrent() ? loops.lockReconciler.countLocksWithPodsRunningWithoutLock() : 0);
-        registerCountGauge(
                 "holdfast.pods.without.sidecar",
                 "Pods that name locks, and run while their sidecar is missing or down",
                 currentLoops,

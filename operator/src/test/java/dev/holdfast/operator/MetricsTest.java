@@ -271,29 +271,25 @@ class MetricsTest {
     }
 
     @Test
-    void podsThatRunWithoutTheirLockOrTheirSidecarCount() {
+    void podsThatRunWithoutTheirSidecarCount() {
         TestPods pods = new TestPods(server.client(), namespace.name());
         namespace.createLock("books", "{}");
         pods.create("books-1", "10.1.1.2", "books");
         var pod = server.client().pods().inNamespace(namespace.name()).withName("books-1");
-        pod.patch(PatchContext.of(PatchType.JSON_MERGE), """
-                {"metadata":{"annotations":{"holdfast.dev/start":"WhenHeld"}}}""");
 
         pod.subresource("status").patch(PatchContext.of(PatchType.JSON_MERGE), """
                 {"status":{"phase":"Running","initContainerStatuses":[],"containerStatuses":[
                 {"name":"app","image":"app","imageID":"","ready":true,"restartCount":0,"state":{"running":{}}}]}}""");
 
-        awaitUnguarded("1.0");
+        awaitPodsWithoutSidecar("1.0");
         pod.withGracePeriod(0).delete();
-        awaitUnguarded("0.0");
+        awaitPodsWithoutSidecar("0.0");
     }
 
-    private void awaitUnguarded(String count) {
+    private void awaitPodsWithoutSidecar(String count) {
         await().atMost(AWAIT_TIMEOUT)
-                .untilAsserted(() -> assertThat(get("/metrics").body().lines())
-                        .contains(
-                                "holdfast_locks_with_unguarded_pods " + count,
-                                "holdfast_pods_without_sidecar " + count));
+                .untilAsserted(() ->
+                        assertThat(get("/metrics").body().lines()).contains("holdfast_pods_without_sidecar " + count));
     }
 
     /** Series for each retry or resource would overload Prometheus. */

@@ -17,7 +17,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** The chart's policy warns about a workload whose rollout cannot complete while only the holder is Ready, or runs two holders' containers. */
+/** The chart's policy warns about a workload whose rollout cannot complete while only the holder is Ready. */
 @ExtendWith(RealApiServer.class)
 @TestInstance(Lifecycle.PER_CLASS)
 @Tag("slice-rollouts")
@@ -57,15 +57,6 @@ class RolloutWarningsTest {
     private static String yaml(String kind, String name, String lock, String settings) {
         return TestWorkloads.yaml(
                 kind, name, lock, kind.equals("StatefulSet") ? "serviceName: s\n" + settings : settings);
-    }
-
-    private List<String> warningsWithWhenHeld(String kind, String name, String lock, String settings) {
-        String yaml = yaml(kind, name, lock, settings)
-                .replace("annotations: {", "annotations: {holdfast.dev/start: WhenHeld, ");
-        // The workload also names the lock "other".
-        return warnings(send(kind, name, yaml)).stream()
-                .filter(text -> text.contains("uses lock " + lock + ' '))
-                .toList();
     }
 
     private HttpResponse<String> send(String kind, String name, String yaml) {
@@ -136,37 +127,6 @@ class RolloutWarningsTest {
                     .contains(kind + " web-" + cases + " uses lock " + lock + " with readinessGate Holder: ")
                     .contains(warning)
                     .contains("exposure.service");
-        }
-    }
-
-    @ParameterizedTest
-    @CsvSource(delimiter = '|', textBlock = """
-            {exposure: {service: {ports: [{port: 80}]}}} | Deployment  | replicas: 2                                                    | evicts it; unless the application asks its sidecar, set strategy.type to Recreate
-            {exposure: {readinessGate: Holder}}          | Deployment  | replicas: 1                                                    | evicts it; unless the application asks its sidecar, set strategy.type to Recreate
-            {exposure: {service: {ports: [{port: 80}]}}} | StatefulSet | replicas: 2                                                    | evicts it; unless the application asks its sidecar, set replicas to 1
-            {}                                           | Deployment  | replicas: 1                                                    | that pod waits for the lock; set strategy.type to Recreate
-            {holders: 2}                                 | Deployment  | replicas: 2                                                    | that pod waits for the lock; set strategy.type to Recreate
-            {holders: 2}                                 | Deployment  | replicas: 2; strategy: {rollingUpdate: {maxUnavailable: 1}}    |
-            {exposure: {service: {ports: [{port: 80}]}}} | Deployment  | replicas: 2; strategy: {type: Recreate}                        |
-            {exposure: {service: {ports: [{port: 80}]}}} | Deployment  | replicas: 2; strategy: {rollingUpdate: {maxUnavailable: 100%}} |
-            {exposure: {service: {ports: [{port: 80}]}}} | StatefulSet | replicas: 1                                                    |
-            {}                                           | Deployment  | replicas: 2; strategy: {type: Recreate}                        |
-            """)
-    void aRolloutWithWhenHeldThatOverlapsOrBlocksCausesAWarning(
-            String spec, String kind, String settings, String warning) {
-        String lock = "books-" + ++cases;
-        namespace.createLock(lock, spec);
-        // The policy sees a new lock with a delay.
-        await().atMost(AWAIT_TIMEOUT)
-                .until(() -> !warningsWithWhenHeld("Deployment", "probe-" + cases, lock, "replicas: 3")
-                        .isEmpty());
-
-        List<String> warnings = warningsWithWhenHeld(kind, "web-" + cases, lock, settings.replace("; ", "\n"));
-
-        if (warning == null) {
-            assertThat(warnings).isEmpty();
-        } else {
-            assertThat(warnings).singleElement().asString().contains("with start WhenHeld: ", warning);
         }
     }
 

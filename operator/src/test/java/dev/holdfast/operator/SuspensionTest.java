@@ -114,7 +114,7 @@ class SuspensionTest {
     }
 
     @Test
-    void aPodThatStartedWhenHeldKeepsTheLockUntilItEnds() throws Exception {
+    void aWhenHeldPodWithoutStopDelaysThePauseUntilItEnds() throws Exception {
         team.createReadyLock("job", SPEC);
         try (Redlock holder = start("job-1", "job")) {
             pods.annotate("job-1", "holdfast.dev/start", "WhenHeld");
@@ -125,8 +125,16 @@ class SuspensionTest {
             team.asTeam.awaitLock("job", "Suspended", "PodKeepsLock");
             assertThat(suspended("job").getMessage()).contains("pod job-1", "delete it");
             assertThat(pods.handoverAnnotation("job-1", "job")).isEmpty();
-            assertThat(lease.release().get()).isTrue();
+
+            showContainer("job-1", "{\"running\":{\"startedAt\":\"2026-01-01T12:00:00Z\"}}");
             // The pod's condition stays, as if its machine had failed.
+            assertThat(lease.release().get()).isTrue();
+            await().atMost(AWAIT_TIMEOUT)
+                    .until(() -> suspended("job").getMessage(), it -> it.contains("containers of pod job-1 still run"));
+            assertThat(suspended("job").getStatus()).isEqualTo("False");
+            assertThat(events("job")).doesNotContain("Suspended");
+
+            showContainer("job-1", "{\"terminated\":{\"exitCode\":0}}");
             team.asTeam.awaitLock("job", "Suspended", "Suspended");
             assertThat(pods.condition("job-1", "job").getReason()).isEqualTo("Superseded");
         }
@@ -362,10 +370,11 @@ class SuspensionTest {
     }
 
     @Test
-    void aLockIsDegradedWhileAPodWithWhenHeldDoesNotRunExactlyWhileItHolds() {
+    void aLockIsDegradedWhileAWhenHeldHolderDoesNotRun() {
         team.createReadyLock("blind", SPEC);
         team.runPod("blind-1", "blind", "10.1.1.9");
         pods.annotate("blind-1", "holdfast.dev/start", "WhenHeld");
+        pods.annotate("blind-1", "holdfast.dev/on-lost", "Stop");
         pods.reportHeld("blind-1", "blind", 7);
 
         showContainer("blind-1", "{\"waiting\":{\"reason\":\"ImagePullBackOff\"}}");
@@ -378,9 +387,6 @@ class SuspensionTest {
                         .lockCondition("blind", "Degraded")
                         .getStatus()
                         .isEmpty());
-
-        pods.reportNoQuorum("blind-1", "blind");
-        team.asTeam.awaitLock("blind", "Degraded", "RunsWithoutLock");
     }
 
     private void showContainer(String pod, String state) {

@@ -783,7 +783,7 @@ spec:
     - name: start
       expression: string(variables.annotations[?'holdfast.dev/start'].orValue('Always'))
     - name: onLost
-      expression: string(variables.annotations[?'holdfast.dev/on-lost'].orValue('Continue'))
+      expression: string(variables.annotations[?'holdfast.dev/on-lost'].orValue(''))
     - name: refusals
       expression: "['false', 'disabled', 'no', 'off', '0']"
     - name: optsOut
@@ -929,7 +929,7 @@ spec:
     - name: start
       expression: string(variables.annotations[?'holdfast.dev/start'].orValue('Always'))
     - name: onLost
-      expression: string(variables.annotations[?'holdfast.dev/on-lost'].orValue('Continue'))
+      expression: string(variables.annotations[?'holdfast.dev/on-lost'].orValue(''))
     - name: refusals
       expression: "['false', 'disabled', 'no', 'off', '0']"
     - name: optsOut
@@ -1095,7 +1095,7 @@ spec:
     - name: start
       expression: string(variables.annotations[?'holdfast.dev/start'].orValue('Always'))
     - name: onLost
-      expression: string(variables.annotations[?'holdfast.dev/on-lost'].orValue('Continue'))
+      expression: string(variables.annotations[?'holdfast.dev/on-lost'].orValue(''))
     - name: refusals
       expression: "['false', 'disabled', 'no', 'off', '0']"
     - name: optsOut
@@ -1212,15 +1212,19 @@ spec:
       messageExpression: >-
         'pods will be refused: ' + variables.subject + ' has an unknown value in holdfast.dev/start; ' +
         'write Always, Immediately or WhenHeld'
-    - expression: variables.label != 'true' || variables.onLost in ['Continue', 'Stop']
+    - expression: >-
+        variables.mistake != '' || variables.label != 'true' || variables.onLost == 'Stop' ||
+        variables.start != 'WhenHeld' && !('holdfast.dev/on-lost' in variables.annotations)
       messageExpression: >-
-        'pods will be refused: ' + variables.subject + ' has an unknown value in holdfast.dev/on-lost; write Stop or Continue'
+        'pods will be refused: ' + variables.subject + (variables.start == 'WhenHeld'
+          ? ' has holdfast.dev/start: WhenHeld without holdfast.dev/on-lost: Stop; set that in a Job, or remove holdfast.dev/start and holdfast.dev/on-lost, and start the program with: holdfast-run LOCK -- COMMAND'
+          : ' has an unsupported value in holdfast.dev/on-lost; remove that annotation')
     - expression: >-
         variables.label != 'true' || variables.onLost != 'Stop' ||
         variables.start == 'WhenHeld' && variables.pod.spec.?restartPolicy.orValue('') == 'Never'
       messageExpression: >-
         'pods will be refused: ' + variables.subject + ' has holdfast.dev/on-lost: Stop, ' +
-        'which needs holdfast.dev/start: WhenHeld and restartPolicy: Never'
+        'which needs holdfast.dev/start: WhenHeld and restartPolicy: Never; use a Job, or remove holdfast.dev/start and holdfast.dev/on-lost, and start the program with: holdfast-run LOCK -- COMMAND'
     - expression: variables.label != 'true' || size(variables.malformed) == 0
       messageExpression: >-
         'pods will be refused: ' + variables.subject + ' has a wrong value in ' + variables.malformed[0] + '; write ' +
@@ -1756,27 +1760,16 @@ spec:
           .split(',').map(lock, lock.trim())
     - name: gated
       expression: variables.named && params.spec.?exposure.?readinessGate.orValue('Disabled') == 'Holder'
-    - name: whenHeld
-      expression: >-
-        variables.named && object.spec.template.metadata.?annotations[?'holdfast.dev/start'].orValue('') == 'WhenHeld'
-    # In a rollout, the operator hands a lock over only if it has a readiness gate or a Service.
-    - name: exposed
-      expression: variables.gated || params.spec.?exposure.?service.hasValue()
     - name: holders
       expression: int(params.spec.?holders.orValue(1))
     - name: only
       expression: "variables.holders == 1 ? 'only the holder is' : 'only ' + string(variables.holders) + ' holders are'"
     - name: replicas
       expression: int(object.spec.?replicas.orValue(1))
-    - name: uses
-      expression: >-
-        'Deployment ' + object.metadata.name + ' uses lock ' + params.metadata.name
     - name: name
-      expression: variables.uses + ' with readinessGate Holder'
-    - name: needsEviction
       expression: >-
-        variables.uses + ' with start WhenHeld: in a rollout, the old holder keeps the lock until the operator' +
-        ' evicts it; unless the application asks its sidecar, '
+        'Deployment ' + object.metadata.name + ' uses lock ' +
+        params.metadata.name + ' with readinessGate Holder'
     - name: settings
       expression: >-
         dyn(object.spec).?strategy.?rollingUpdate.orValue({})
@@ -1804,15 +1797,6 @@ spec:
         variables.name + ': a rollout waits for ' + string(variables.needed) + ' of ' + string(variables.replicas) +
         ' pods to be Ready, and ' + variables.only + '; set strategy.rollingUpdate.maxUnavailable to ' +
         string(variables.replicas - variables.holders) + ' or 100%, or strategy.type to Recreate, or use exposure.service instead of readinessGate'
-    - expression: >-
-        !variables.whenHeld || !variables.exposed || object.spec.strategy.type == 'Recreate' || variables.needed <= 0
-      messageExpression: variables.needsEviction + 'set strategy.type to Recreate'
-    - expression: >-
-        !variables.whenHeld || variables.exposed || object.spec.strategy.type == 'Recreate' ||
-        variables.needed < variables.holders
-      messageExpression: >-
-        variables.uses + ' with start WhenHeld: a rollout ends the old holder only when a new pod is Ready, and that pod' +
-        ' waits for the lock; set strategy.type to Recreate'
 ---
 # Source: holdfast/templates/policies/rollout-warnings.yaml
 apiVersion: admissionregistration.k8s.io/v1
@@ -1852,27 +1836,16 @@ spec:
           .split(',').map(lock, lock.trim())
     - name: gated
       expression: variables.named && params.spec.?exposure.?readinessGate.orValue('Disabled') == 'Holder'
-    - name: whenHeld
-      expression: >-
-        variables.named && object.spec.template.metadata.?annotations[?'holdfast.dev/start'].orValue('') == 'WhenHeld'
-    # In a rollout, the operator hands a lock over only if it has a readiness gate or a Service.
-    - name: exposed
-      expression: variables.gated || params.spec.?exposure.?service.hasValue()
     - name: holders
       expression: int(params.spec.?holders.orValue(1))
     - name: only
       expression: "variables.holders == 1 ? 'only the holder is' : 'only ' + string(variables.holders) + ' holders are'"
     - name: replicas
       expression: int(object.spec.?replicas.orValue(1))
-    - name: uses
-      expression: >-
-        'StatefulSet ' + object.metadata.name + ' uses lock ' + params.metadata.name
     - name: name
-      expression: variables.uses + ' with readinessGate Holder'
-    - name: needsEviction
       expression: >-
-        variables.uses + ' with start WhenHeld: in a rollout, the old holder keeps the lock until the operator' +
-        ' evicts it; unless the application asks its sidecar, '
+        'StatefulSet ' + object.metadata.name + ' uses lock ' +
+        params.metadata.name + ' with readinessGate Holder'
     - name: settings
       expression: >-
         dyn(object.spec).?updateStrategy.?rollingUpdate.orValue({})
@@ -1898,9 +1871,6 @@ spec:
         variables.name + ': a rollout waits for each of ' + string(variables.replicas) +
         ' pods to be Ready, and ' + variables.only + '; set updateStrategy.type to OnDelete, or, if the cluster has that' +
         ' field, updateStrategy.rollingUpdate.maxUnavailable to 100%, or use exposure.service instead of readinessGate'
-    - expression: >-
-        !variables.whenHeld || !variables.exposed || variables.replicas <= variables.holders
-      messageExpression: variables.needsEviction + 'set replicas to ' + string(variables.holders)
 ---
 # Source: holdfast/templates/policies/run-warnings.yaml
 apiVersion: admissionregistration.k8s.io/v1

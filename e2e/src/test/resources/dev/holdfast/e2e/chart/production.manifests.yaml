@@ -959,19 +959,6 @@ spec:
           labels:
             severity: critical
             team: platform
-        - alert: HoldfastPodRunsWithoutLock
-          annotations:
-            description: 'Pods with holdfast.dev/start: WhenHeld run without their lock, so
-              they may work beside the holder. The condition Degraded of each lock names the
-              pods, and so does kubectl holdfast why -A. Delete them, unless their application
-              asks its sidecar.'
-            runbook_url: https://wiki.example/holdfast/alerts#holdfastpodrunswithoutlock
-            summary: '{{ $value }} locks have a pod that runs without holding them'
-          expr: max(holdfast_locks_with_unguarded_pods) > 0
-          for: 1m
-          labels:
-            severity: critical
-            team: platform
         - alert: HoldfastPodWithoutSidecar
           annotations:
             description: '{{ $value }} pods name locks, but their sidecar is missing or does
@@ -1595,7 +1582,7 @@ spec:
     - name: start
       expression: string(variables.annotations[?'holdfast.dev/start'].orValue('Always'))
     - name: onLost
-      expression: string(variables.annotations[?'holdfast.dev/on-lost'].orValue('Continue'))
+      expression: string(variables.annotations[?'holdfast.dev/on-lost'].orValue(''))
     - name: refusals
       expression: "['false', 'disabled', 'no', 'off', '0']"
     - name: optsOut
@@ -1741,7 +1728,7 @@ spec:
     - name: start
       expression: string(variables.annotations[?'holdfast.dev/start'].orValue('Always'))
     - name: onLost
-      expression: string(variables.annotations[?'holdfast.dev/on-lost'].orValue('Continue'))
+      expression: string(variables.annotations[?'holdfast.dev/on-lost'].orValue(''))
     - name: refusals
       expression: "['false', 'disabled', 'no', 'off', '0']"
     - name: optsOut
@@ -1907,7 +1894,7 @@ spec:
     - name: start
       expression: string(variables.annotations[?'holdfast.dev/start'].orValue('Always'))
     - name: onLost
-      expression: string(variables.annotations[?'holdfast.dev/on-lost'].orValue('Continue'))
+      expression: string(variables.annotations[?'holdfast.dev/on-lost'].orValue(''))
     - name: refusals
       expression: "['false', 'disabled', 'no', 'off', '0']"
     - name: optsOut
@@ -2024,15 +2011,19 @@ spec:
       messageExpression: >-
         'pods will be refused: ' + variables.subject + ' has an unknown value in holdfast.dev/start; ' +
         'write Always, Immediately or WhenHeld'
-    - expression: variables.label != 'true' || variables.onLost in ['Continue', 'Stop']
+    - expression: >-
+        variables.mistake != '' || variables.label != 'true' || variables.onLost == 'Stop' ||
+        variables.start != 'WhenHeld' && !('holdfast.dev/on-lost' in variables.annotations)
       messageExpression: >-
-        'pods will be refused: ' + variables.subject + ' has an unknown value in holdfast.dev/on-lost; write Stop or Continue'
+        'pods will be refused: ' + variables.subject + (variables.start == 'WhenHeld'
+          ? ' has holdfast.dev/start: WhenHeld without holdfast.dev/on-lost: Stop; set that in a Job, or remove holdfast.dev/start and holdfast.dev/on-lost, and start the program with: holdfast-run LOCK -- COMMAND'
+          : ' has an unsupported value in holdfast.dev/on-lost; remove that annotation')
     - expression: >-
         variables.label != 'true' || variables.onLost != 'Stop' ||
         variables.start == 'WhenHeld' && variables.pod.spec.?restartPolicy.orValue('') == 'Never'
       messageExpression: >-
         'pods will be refused: ' + variables.subject + ' has holdfast.dev/on-lost: Stop, ' +
-        'which needs holdfast.dev/start: WhenHeld and restartPolicy: Never'
+        'which needs holdfast.dev/start: WhenHeld and restartPolicy: Never; use a Job, or remove holdfast.dev/start and holdfast.dev/on-lost, and start the program with: holdfast-run LOCK -- COMMAND'
     - expression: variables.label != 'true' || size(variables.malformed) == 0
       messageExpression: >-
         'pods will be refused: ' + variables.subject + ' has a wrong value in ' + variables.malformed[0] + '; write ' +
@@ -2573,27 +2564,16 @@ spec:
           .split(',').map(lock, lock.trim())
     - name: gated
       expression: variables.named && params.spec.?exposure.?readinessGate.orValue('Disabled') == 'Holder'
-    - name: whenHeld
-      expression: >-
-        variables.named && object.spec.template.metadata.?annotations[?'holdfast.dev/start'].orValue('') == 'WhenHeld'
-    # In a rollout, the operator hands a lock over only if it has a readiness gate or a Service.
-    - name: exposed
-      expression: variables.gated || params.spec.?exposure.?service.hasValue()
     - name: holders
       expression: int(params.spec.?holders.orValue(1))
     - name: only
       expression: "variables.holders == 1 ? 'only the holder is' : 'only ' + string(variables.holders) + ' holders are'"
     - name: replicas
       expression: int(object.spec.?replicas.orValue(1))
-    - name: uses
-      expression: >-
-        'Deployment ' + object.metadata.name + ' uses lock ' + params.metadata.name
     - name: name
-      expression: variables.uses + ' with readinessGate Holder'
-    - name: needsEviction
       expression: >-
-        variables.uses + ' with start WhenHeld: in a rollout, the old holder keeps the lock until the operator' +
-        ' evicts it; unless the application asks its sidecar, '
+        'Deployment ' + object.metadata.name + ' uses lock ' +
+        params.metadata.name + ' with readinessGate Holder'
     - name: settings
       expression: >-
         dyn(object.spec).?strategy.?rollingUpdate.orValue({})
@@ -2621,15 +2601,6 @@ spec:
         variables.name + ': a rollout waits for ' + string(variables.needed) + ' of ' + string(variables.replicas) +
         ' pods to be Ready, and ' + variables.only + '; set strategy.rollingUpdate.maxUnavailable to ' +
         string(variables.replicas - variables.holders) + ' or 100%, or strategy.type to Recreate, or use exposure.service instead of readinessGate'
-    - expression: >-
-        !variables.whenHeld || !variables.exposed || object.spec.strategy.type == 'Recreate' || variables.needed <= 0
-      messageExpression: variables.needsEviction + 'set strategy.type to Recreate'
-    - expression: >-
-        !variables.whenHeld || variables.exposed || object.spec.strategy.type == 'Recreate' ||
-        variables.needed < variables.holders
-      messageExpression: >-
-        variables.uses + ' with start WhenHeld: a rollout ends the old holder only when a new pod is Ready, and that pod' +
-        ' waits for the lock; set strategy.type to Recreate'
 ---
 # Source: holdfast/templates/policies/rollout-warnings.yaml
 apiVersion: admissionregistration.k8s.io/v1
@@ -2669,27 +2640,16 @@ spec:
           .split(',').map(lock, lock.trim())
     - name: gated
       expression: variables.named && params.spec.?exposure.?readinessGate.orValue('Disabled') == 'Holder'
-    - name: whenHeld
-      expression: >-
-        variables.named && object.spec.template.metadata.?annotations[?'holdfast.dev/start'].orValue('') == 'WhenHeld'
-    # In a rollout, the operator hands a lock over only if it has a readiness gate or a Service.
-    - name: exposed
-      expression: variables.gated || params.spec.?exposure.?service.hasValue()
     - name: holders
       expression: int(params.spec.?holders.orValue(1))
     - name: only
       expression: "variables.holders == 1 ? 'only the holder is' : 'only ' + string(variables.holders) + ' holders are'"
     - name: replicas
       expression: int(object.spec.?replicas.orValue(1))
-    - name: uses
-      expression: >-
-        'StatefulSet ' + object.metadata.name + ' uses lock ' + params.metadata.name
     - name: name
-      expression: variables.uses + ' with readinessGate Holder'
-    - name: needsEviction
       expression: >-
-        variables.uses + ' with start WhenHeld: in a rollout, the old holder keeps the lock until the operator' +
-        ' evicts it; unless the application asks its sidecar, '
+        'StatefulSet ' + object.metadata.name + ' uses lock ' +
+        params.metadata.name + ' with readinessGate Holder'
     - name: settings
       expression: >-
         dyn(object.spec).?updateStrategy.?rollingUpdate.orValue({})
@@ -2715,9 +2675,6 @@ spec:
         variables.name + ': a rollout waits for each of ' + string(variables.replicas) +
         ' pods to be Ready, and ' + variables.only + '; set updateStrategy.type to OnDelete, or, if the cluster has that' +
         ' field, updateStrategy.rollingUpdate.maxUnavailable to 100%, or use exposure.service instead of readinessGate'
-    - expression: >-
-        !variables.whenHeld || !variables.exposed || variables.replicas <= variables.holders
-      messageExpression: variables.needsEviction + 'set replicas to ' + string(variables.holders)
 ---
 # Source: holdfast/templates/policies/run-warnings.yaml
 apiVersion: admissionregistration.k8s.io/v1

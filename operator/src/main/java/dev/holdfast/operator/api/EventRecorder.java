@@ -9,7 +9,6 @@ import io.fabric8.kubernetes.client.KubernetesClientException;
 import java.time.Clock;
 import java.time.temporal.ChronoUnit;
 import java.util.Locale;
-import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -37,7 +36,7 @@ public final class EventRecorder {
      * @param deduplicationKey distinguishes this transition from others with the same reason; letters, digits and '-'
      */
     public void normal(HasMetadata involvedObject, String reason, String deduplicationKey, String message) {
-        createEvent(involvedObject, null, "Normal", reason, deduplicationKey, message);
+        createEvent(involvedObject, "Normal", reason, deduplicationKey, message);
     }
 
     /**
@@ -46,16 +45,7 @@ public final class EventRecorder {
      * @param deduplicationKey distinguishes this transition from others with the same reason; letters, digits and '-'
      */
     public void warning(HasMetadata involvedObject, String reason, String deduplicationKey, String message) {
-        createEvent(involvedObject, null, "Warning", reason, deduplicationKey, message);
-    }
-
-    /**
-     * Records a Warning Event with a second object in its {@code related} field, so that programs need not parse the
-     * message to find that object.
-     */
-    public void warning(
-            HasMetadata involvedObject, HasMetadata related, String reason, String deduplicationKey, String message) {
-        createEvent(involvedObject, reference(related), "Warning", reason, deduplicationKey, message);
+        createEvent(involvedObject, "Warning", reason, deduplicationKey, message);
     }
 
     private static ObjectReference reference(HasMetadata object) {
@@ -69,12 +59,7 @@ public final class EventRecorder {
     }
 
     private void createEvent(
-            HasMetadata involvedObject,
-            @Nullable ObjectReference related,
-            String type,
-            String reason,
-            String deduplicationKey,
-            String message) {
+            HasMetadata involvedObject, String type, String reason, String deduplicationKey, String message) {
         String name = involvedObject.getMetadata().getName()
                 + '.'
                 + involvedObject.getMetadata().getUid().substring(0, UID_PREFIX_LENGTH)
@@ -89,7 +74,6 @@ public final class EventRecorder {
                             .withNamespace(involvedObject.getMetadata().getNamespace())
                             .endMetadata()
                             .withInvolvedObject(reference(involvedObject))
-                            .withRelated(related)
                             .withType(type)
                             .withReason(reason)
                             .withMessage(message)

@@ -26,8 +26,6 @@ import java.util.stream.Stream;
  * these problems that applies:
  *
  * <ul>
- *   <li>A pod's containers run without the lock, although its start policy {@code WhenHeld} starts them only once it
- *       holds the lock. Holdfast can neither stop them nor keep them from restarting.
  *   <li>A pod reports a lease that has ended on Redis, or holds one there without reporting it.
  *   <li>The containers of a {@code WhenHeld} holder do not run.
  *   <li>A holder keeps the lock, although all workers of its application have exited or stopped polling the sidecar.
@@ -39,7 +37,6 @@ import java.util.stream.Stream;
  * @param affectedPods the value of {@code status.degradedPods}
  */
 record DegradedCondition(String reason, String message, List<String> affectedPods) {
-    private static final String REASON_RUNS_WITHOUT_LOCK = "RunsWithoutLock";
     private static final String REASON_POD_NOT_REPORTING = "PodNotReporting";
 
     private static final Set<String> CONTAINER_STARTING_REASONS = Set.of("ContainerCreating", "PodInitializing");
@@ -61,23 +58,6 @@ record DegradedCondition(String reason, String message, List<String> affectedPod
      * @param outage the lock's outage, if it has outlasted its grace period
      */
     static Optional<DegradedCondition> of(DistributedLockSpec spec, LockHolders pods, Optional<Outage> outage) {
-        List<String> withoutLock = pods.livePods().stream()
-                .filter(pod -> SuspendedCondition.wouldKeepRunningWithoutLock(pod)
-                        && pod.getMetadata().getDeletionTimestamp() == null)
-                .filter(pod -> containerStatusesIfStartsWhenHeld(pod).anyMatch(LockHolders::isRunning)
-                        && !pods.holderPods().contains(pod))
-                .map(pod -> pod.getMetadata().getName())
-                .filter(name -> !pods.unreportedHolders().contains(name))
-                .sorted()
-                .toList();
-        if (!withoutLock.isEmpty()) {
-            return Optional.of(new DegradedCondition(
-                    REASON_RUNS_WITHOUT_LOCK,
-                    "these pods have holdfast.dev/start: WhenHeld, and run without the lock: "
-                            + ShardStatus.joinAbbreviated(withoutLock)
-                            + "; delete them, unless their application asks its sidecar before it works",
-                    withoutLock));
-        }
         return detectPodsNotReporting(pods)
                 .or(() -> detectHolderNotRunning(pods))
                 .or(() -> detectHolderWithoutLiveWorker(pods))
@@ -183,10 +163,6 @@ record DegradedCondition(String reason, String message, List<String> affectedPod
                         .map(failure ->
                                 forProblemOfHolder("HolderNotRunning", pod, failure + "; repair or delete the pod")))
                 .findFirst();
-    }
-
-    static boolean statusShowsPodsRunningWithoutLock(DistributedLock lock) {
-        return statusHasAnyReason(lock, Set.of(REASON_RUNS_WITHOUT_LOCK));
     }
 
     /** Whether any condition in the lock's status has one of these reasons. */

@@ -57,8 +57,6 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
 
     private final LockEventSources eventSources;
     private final ResourceCounter<DistributedLock> locksWhoseHolderHasNoLiveWorker;
-    private final ResourceCounter<DistributedLock> locksWithPodsRunningWithoutLock =
-            new ResourceCounter<>(DegradedCondition::statusShowsPodsRunningWithoutLock);
     private final LockReconciliation.Dependencies dependencies;
     private final WatchTracker watchTracker;
 
@@ -139,14 +137,6 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
         return locksWhoseHolderHasNoLiveWorker.count();
     }
 
-    /**
-     * The number of locks with a pod that runs without holding the lock, although its start policy is {@code WhenHeld}.
-     * It is 0 on a standby replica of the operator.
-     */
-    public int countLocksWithPodsRunningWithoutLock() {
-        return locksWithPodsRunningWithoutLock.count();
-    }
-
     /** The number of pods that name a lock but run without their sidecar. */
     public int countPodsWithoutSidecar() {
         return Math.toIntExact(eventSources
@@ -157,9 +147,8 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
 
     @Override
     public UpdateControl<DistributedLock> reconcile(DistributedLock lock, Context<DistributedLock> context) {
-        // The gauges get the cache here instead of in the constructor, because it cannot be read before it has started.
+        // The gauge gets the cache here instead of in the constructor, because it cannot be read before it has started.
         locksWhoseHolderHasNoLiveWorker.setSource(context.getPrimaryCache()::list);
-        locksWithPodsRunningWithoutLock.setSource(context.getPrimaryCache()::list);
         UpdateControl<DistributedLock> done = UpdateControl.noUpdate();
         LockReconciliation steps = new LockReconciliation(dependencies, lock, context);
         return DeletionErrors.runIgnoringDeletion(

@@ -13,12 +13,13 @@ import io.fabric8.kubernetes.api.model.Condition;
 import io.fabric8.kubernetes.api.model.Pod;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
  * The condition {@code Suspended} of a lock with {@code spec.suspend}. It is True only if the Redis nodes have
- * confirmed that no pod holds the lock or can acquire it.
+ * confirmed that no pod holds the lock or can acquire it, and no {@code WhenHeld} pod works without it.
  */
 record SuspendedCondition(boolean isConfirmed, String reason, String message) {
 
@@ -69,7 +70,7 @@ record SuspendedCondition(boolean isConfirmed, String reason, String message) {
         boolean isUndisputed =
                 leases.isEmpty() && pods.leases().stream().allMatch(heldLease -> hasLeaseEnded(heldLease, found));
         if (wasConfirmed ? isUndisputed : found.isPaused() && holders.isEmpty()) {
-            return CONFIRMED;
+            return explainPodsRunningWithoutLock(pods).orElse(CONFIRMED);
         }
         if (!found.hasQuorum()) {
             return unconfirmed(
@@ -78,6 +79,30 @@ record SuspendedCondition(boolean isConfirmed, String reason, String message) {
                             + "; repair the Redis nodes and let the operator reach them, or scale the lock's pods to zero");
         }
         return explainPendingPause(holders, leases, pods);
+    }
+
+    /** Names the pods that have lost the lock but still work, because nothing stops their containers. */
+    private static Optional<SuspendedCondition> explainPodsRunningWithoutLock(LockHolders pods) {
+        List<String> running = pods.livePods().stream()
+                .filter(pod -> wouldKeepRunningWithoutLock(pod) && hasStartedContainers(pod))
+                .map(pod -> pod.getMetadata().getName())
+                .sorted()
+                .toList();
+        return running.isEmpty()
+                ? Optional.empty()
+                : Optional.of(unconfirmed(
+                        "PodKeepsLock",
+                        "no pod holds the lock, but the containers of " + formatPodNames(running)
+                                + " still run, because of holdfast.dev/start: WhenHeld without holdfast.dev/on-lost:"
+                                + " Stop; wait until the pod ends, or delete it"));
+    }
+
+    /** A container that is between two restarts counts too. */
+    private static boolean hasStartedContainers(Pod pod) {
+        return Stream.ofNullable(pod.getStatus())
+                .flatMap(status -> status.getContainerStatuses().stream())
+                .anyMatch(container -> LockHolders.isRunning(container)
+                        || Objects.requireNonNullElse(container.getRestartCount(), 0) > 0);
     }
 
     private static SuspendedCondition explainPendingPause(
@@ -119,7 +144,7 @@ record SuspendedCondition(boolean isConfirmed, String reason, String message) {
     /**
      * Whether the pod's containers would keep running if it lost a lock, so that the operator must not take the lock
      * away. That applies to a pod with {@code holdfast.dev/start: WhenHeld} but without {@code holdfast.dev/on-lost:
-     * Stop}.
+     * Stop}. The webhook refuses such a pod, but one that the last release admitted may still be running.
      */
     static boolean wouldKeepRunningWithoutLock(Pod pod) {
         Map<String, String> annotations = pod.getMetadata().getAnnotations();

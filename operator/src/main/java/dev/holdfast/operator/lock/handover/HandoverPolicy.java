@@ -43,13 +43,12 @@ sealed interface HandoverPolicy permits UnreadyPolicy, CordonPolicy, RolloutPoli
 
     /**
      * Whether this hand-over cause is mandatory. The operator requests a hand-over for a mandatory cause even if a user
-     * has already requested one, or if losing the lock would harm the holder (see {@link
-     * RankedPod#whyLosingLockWouldBeHarmful}).
+     * has already requested one.
      *
      * <p>A mandatory cause still does not replace a pending request that the operator has made for a non-mandatory
      * cause.
      */
-    default boolean handsOverDespiteUserRequestOrHarmToHolder() {
+    default boolean handsOverDespiteUserRequest() {
         return false;
     }
 

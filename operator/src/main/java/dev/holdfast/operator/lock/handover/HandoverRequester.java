@@ -1,12 +1,9 @@
 package dev.holdfast.operator.lock.handover;
 
-import static java.util.concurrent.TimeUnit.MILLISECONDS;
-
 import dev.holdfast.contract.ResignRequest;
 import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.operator.api.ApplyErrors;
 import dev.holdfast.operator.api.EventRecorder;
-import dev.holdfast.operator.api.LeaseExpiryWait;
 import dev.holdfast.operator.lock.pods.LiveReads;
 import dev.holdfast.operator.lock.pods.LockHolders;
 import dev.holdfast.operator.lock.pods.LockHolders.HeldLease;
@@ -35,7 +32,6 @@ public final class HandoverRequester {
     private final EventRecorder events;
     private final Function<Pod, CordonState> cordonLookup;
     private final Clock wallClock;
-    private final RolloutHolderEvictor evictor;
 
     public HandoverRequester(
             KubernetesClient client,
@@ -50,8 +46,6 @@ public final class HandoverRequester {
         this.events = events;
         this.cordonLookup = cordons;
         this.wallClock = wallClock;
-        this.evictor = new RolloutHolderEvictor(
-                client, events, new LeaseExpiryWait(() -> MILLISECONDS.toNanos(wallClock.millis())));
     }
 
     /**
@@ -94,9 +88,7 @@ public final class HandoverRequester {
      * nothing to request.
      */
     Optional<Succession> replanWithLiveReads(DistributedLock lock, Succession cached) {
-        if (cached.dueHandovers().stream()
-                .allMatch(it ->
-                        isAlreadyRequested(cached, it) && !RolloutHolderEvictor.mayNeedToEvictHolder(cached, it))) {
+        if (cached.dueHandovers().stream().allMatch(it -> isAlreadyRequested(cached, it))) {
             return Optional.empty();
         }
         Function<Pod, CordonState> confirmedCordons = pod -> Optional.of(cordonLookup.apply(pod))
@@ -154,14 +146,9 @@ public final class HandoverRequester {
                 .filter(heldLease -> holderStillHasSuccessorAnnotation(succession, heldLease))
                 .map(heldLease -> succession.heldSince(heldLease).plus(Succession.STABILIZATION_PERIOD));
         Optional<Instant> message = PreferredCondition.of(succession).flatMap(PreferredCondition::nextChangeAt);
-        Optional<Instant> eviction = succession.dueHandovers().stream()
-                .filter(plannedHandover -> RolloutHolderEvictor.mayNeedToEvictHolder(succession, plannedHandover))
-                .findAny()
-                .map(_ -> succession.now().plus(RolloutHolderEvictor.POLL_INTERVAL));
         return Stream.concat(
                         proven,
-                        Stream.of(succession.nextHandoverDueTime(), message, eviction)
-                                .flatMap(Optional::stream))
+                        Stream.of(succession.nextHandoverDueTime(), message).flatMap(Optional::stream))
                 .filter(succession.now()::isBefore)
                 .min(Comparator.naturalOrder())
                 .map(time -> Duration.between(succession.now(), time));
@@ -172,9 +159,6 @@ public final class HandoverRequester {
         HeldLease heldLease = plannedHandover.heldLease();
         ResignRequest request = plannedHandover.resignRequest();
         if (isAlreadyRequested(succession, plannedHandover)) {
-            if (RolloutHolderEvictor.mayNeedToEvictHolder(succession, plannedHandover)) {
-                evictor.evictIfOverdue(lock, heldLease);
-            }
             return;
         }
         for (PlannedHandover.AnnotationPatch patch : plannedHandover.patches(name, succession.now())) {

@@ -135,13 +135,14 @@ record RankedPod(
 
     /**
      * Why it would be harmful to take the lock from this pod while it keeps running, as a clause for a status message.
-     * Empty if a hand-over is harmless. A rollout requests one regardless; see {@link RolloutHolderEvictor}.
+     * Empty if a hand-over is harmless. The webhook refuses a {@code WhenHeld} pod without {@code on-lost: Stop}, but
+     * one that the last release admitted may still be running.
      */
     Optional<String> whyLosingLockWouldBeHarmful() {
         boolean stops = PodContract.STOP_ON_LOSS.equals(annotation(PodContract.ON_LOST_ANNOTATION));
         if (startsWhenHeld() && !stops) {
-            return Optional.of("its containers would run on without the lock; set holdfast.dev/on-lost: Stop beside"
-                    + " holdfast.dev/start: WhenHeld, or delete the pod");
+            return Optional.of("its containers would run on without the lock, because it has holdfast.dev/start:"
+                    + " WhenHeld without holdfast.dev/on-lost: Stop; delete the pod");
         }
         boolean isOfJob = Revisions.controllerReference(pod)
                 .filter(owner -> "batch/v1".equals(owner.getApiVersion()))

@@ -15,8 +15,7 @@ import java.util.stream.Stream;
 
 /**
  * The rules of {@link HandoverCause#ROLLOUT}: moves a lock from a pod of an old revision to a pod of the newest
- * revision of the same workload. {@link RolloutHolderEvictor} evicts a holder with the start policy {@code WhenHeld}
- * that ignores the request.
+ * revision of the same workload.
  */
 final class RolloutPolicy implements HandoverPolicy {
 
@@ -104,13 +103,9 @@ final class RolloutPolicy implements HandoverPolicy {
                         .isPresent());
     }
 
-    /**
-     * Returns true, because a rollout could not finish if the holder kept the lock. A rollout therefore requests its
-     * hand-over even if a user has already requested one, or if {@link RankedPod#whyLosingLockWouldBeHarmful} gives a
-     * reason to leave the lock with the holder.
-     */
+    /** Returns true, because a rollout could not finish if a user's request gave the lock to another old pod. */
     @Override
-    public boolean handsOverDespiteUserRequestOrHarmToHolder() {
+    public boolean handsOverDespiteUserRequest() {
         return true;
     }
 

@@ -236,17 +236,14 @@ public record Succession(
 
     /** The causes that may move the lock from this holder, the most urgent first. */
     private Stream<HandoverCause> applicableHandoverCauses(HeldLease heldLease) {
-        Predicate<HandoverCause> isMandatory =
-                cause -> HandoverPolicy.of(cause).handsOverDespiteUserRequestOrHarmToHolder();
+        Predicate<HandoverCause> isMandatory = cause -> HandoverPolicy.of(cause).handsOverDespiteUserRequest();
         if (isHolderTerminating(heldLease)
+                || holder(heldLease).whyLosingLockWouldBeHarmful().isPresent()
                 || pendingHandoverCause(heldLease).filter(isMandatory.negate()).isPresent()) {
             return Stream.empty();
         }
         Stream<HandoverCause> all = Stream.of(HandoverCause.values());
-        return pendingHandoverRequest(heldLease).isPresent()
-                        || holder(heldLease).whyLosingLockWouldBeHarmful().isPresent()
-                ? all.filter(isMandatory)
-                : all;
+        return pendingHandoverRequest(heldLease).isPresent() ? all.filter(isMandatory) : all;
     }
 
     /** The pods that can work and that this cause favors over the holder, the best first. */

@@ -517,12 +517,6 @@ public record LockHolders(
         return container.getState() != null && container.getState().getRunning() != null;
     }
 
-    /** Whether the kubelet has restarted the pod's sidecar. */
-    public static boolean hasRestartedSidecar(Pod pod) {
-        return sidecarStatus(pod)
-                .anyMatch(container -> terminatedSince(Instant.EPOCH.toString(), container.getLastState()));
-    }
-
     private static Stream<ContainerStatus> sidecarStatus(Pod pod) {
         return Stream.ofNullable(pod.getStatus())
                 .flatMap(status -> status.getInitContainerStatuses().stream())
