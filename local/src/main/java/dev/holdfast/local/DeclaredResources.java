@@ -255,7 +255,8 @@ record DeclaredResources(List<DeclaredNodeSet> nodeSets, List<DeclaredLock> lock
             throws UsageException {
         if (timeout != null && (timeout.toSeconds() < 10 || timeout.compareTo(Duration.ofHours(24)) > 0)) {
             throw document.invalidFieldError(
-                    field, "is " + DurationText.format(timeout) + "; write 10s to 24h, or leave it out to wait for the work");
+                    field,
+                    "is " + DurationText.format(timeout) + "; write 10s to 24h, or leave it out to wait for the work");
         }
     }
 

@@ -160,7 +160,8 @@ class ServedLeaderTest {
     }
 
     @ParameterizedTest
-    @CsvSource({"Ready, 15, false, true", "Ready, 14, false, false", "Asked, 600, false, false", "Asked, 0, true, true"})
+    @CsvSource({"Ready, 15, false, true", "Ready, 14, false, false", "Asked, 600, false, false", "Asked, 0, true, true"
+    })
     void handOverHasALimitOnlyWhileThePodIsAtFault(
             IdleUntil idleUntil, int unreadySeconds, boolean isUnreachable, boolean hasLimit) {
         Priority priority = start(Start.Always).priority();

@@ -49,7 +49,6 @@ public final class ApiServer {
     private final Connections connectionLimiter;
     private final Routes routes;
     private final ClusterHolderRoutes clusterHolderRoutes;
-    private final Locks locks;
     private volatile HostHeaderPolicy hostHeaderPolicy = HostHeaderPolicy.POD;
 
     /**
@@ -131,7 +130,6 @@ public final class ApiServer {
                 request -> hostHeaderPolicy.checkRequest(request).or(() -> requestFilter.apply(request)));
         new LeaderRoutes(locks).registerRoutes(routes);
         new ProcessRoutes(locks).registerRoutes(routes);
-        this.locks = locks;
         this.clusterHolderRoutes = new ClusterHolderRoutes(locks);
         clusterHolderRoutes.registerRoutes(routes);
         MutexRoutes keys = new MutexRoutes(locks);
