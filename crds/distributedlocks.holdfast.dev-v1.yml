@@ -177,12 +177,12 @@ spec:
                     type: "object"
                 type: "object"
               handOverTimeout:
-                description: "How long a hand-over waits for work that is still stopping,\
-                  \ from 10s to 24h. The default is 30s. Set it above the longest\
-                  \ time that your work needs to stop. The wait ends sooner if the\
-                  \ pod's termination grace period ends, the lock is suspended, or\
-                  \ appHealth fails. Only for mode Leader, and for applications with\
-                  \ a client library."
+                description: "Limits how long a hand-over or a pause waits for work\
+                  \ that is still stopping, from 10s to 24h. The work then loses the\
+                  \ lock, and its process exits. By default there is no limit, except\
+                  \ 30s for a pod that is unready or unreachable, and the pod's termination\
+                  \ grace period under holdfast-run. Only for mode Leader, and for\
+                  \ applications with a client library or holdfast-run."
                 maxLength: 24
                 type: "string"
                 x-kubernetes-validations:
@@ -190,7 +190,7 @@ spec:
                     \ ms and no spaces, such as 10s, 1.5s or 1m30s"
                   rule: "self.matches('^(0|(([0-9]+[.]?[0-9]*|[.][0-9]+)(ns|us|µs|ms|s|m|h))+)$')"
                 - message: "handOverTimeout must be from 10s to 24h; leave it out\
-                    \ for 30s"
+                    \ to wait for the work"
                   rule: "!self.matches('^(0|(([0-9]+[.]?[0-9]*|[.][0-9]+)(ns|us|µ\
                     s|ms|s|m|h))+)$') || (duration(self) >= duration('10s') && duration(self)\
                     \ <= duration('24h'))"
@@ -334,12 +334,11 @@ spec:
                     \ wildcards"
                   rule: "self.all(labels, labels.all(name, labels[name].matches('^([A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?)?$')))"
               shardHandOverTimeout:
-                description: "How long the hand-over of a shard waits for the shard's\
-                  \ current round, which is one call of your work function. From 10s\
-                  \ to 24h. The default is 30s. Set it above your longest round. The\
-                  \ wait ends sooner if the pod's termination grace period ends, or\
-                  \ the lock is suspended. Only for mode Shards, and for applications\
-                  \ with a client library."
+                description: "Limits how long the hand-over of a shard, or a pause,\
+                  \ waits for the shard's current round, which is one call of your\
+                  \ work function. From 10s to 24h. The round then loses the shard,\
+                  \ and its process exits. By default there is no limit. Only for\
+                  \ mode Shards, and for applications with a client library."
                 maxLength: 24
                 type: "string"
                 x-kubernetes-validations:
@@ -347,7 +346,7 @@ spec:
                     \ ms and no spaces, such as 10s, 1.5s or 1m30s"
                   rule: "self.matches('^(0|(([0-9]+[.]?[0-9]*|[.][0-9]+)(ns|us|µs|ms|s|m|h))+)$')"
                 - message: "shardHandOverTimeout must be from 10s to 24h; leave it\
-                    \ out for 30s"
+                    \ out to wait for the work"
                   rule: "!self.matches('^(0|(([0-9]+[.]?[0-9]*|[.][0-9]+)(ns|us|µ\
                     s|ms|s|m|h))+)$') || (duration(self) >= duration('10s') && duration(self)\
                     \ <= duration('24h'))"

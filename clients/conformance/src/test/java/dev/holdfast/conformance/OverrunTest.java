@@ -84,17 +84,18 @@ class OverrunTest extends Scenarios {
     @Test
     void onlyUnfencedWorkOfALeaderOrAShardThatOverrunsExitsItsProcess() {
         bed.run(each -> {
-            Map<String, Driver> overrunning = Map.of("leader", each.startInA(), "shards", each.startInA());
+            Driver leader = each.startInA();
+            Driver shards = each.startInA();
             bed.injectRecoverableFault(() -> {}); // Processes that start would take the CPU from the first renewals.
-            holder(each, overrunning.get("leader"), "leader", TEN_MINUTES);
-            holder(each, overrunning.get("shards"), "shards", "step-" + TEN_MINUTES);
+            holder(each, leader, "leader", TEN_MINUTES);
+            holder(each, shards, "shards", "step-" + TEN_MINUTES);
             holder(each, "key", TEN_MINUTES);
             shards(each, "fenced", "fenced-" + TEN_MINUTES);
             Call keyed = shards(each, "keyed", "keyed");
 
             bed.injectFaultAndReplacePods(() -> bed.a.signal("STOP"));
 
-            for (var process : overrunning.entrySet()) {
+            for (var process : Map.of("leader", leader, "shards", shards).entrySet()) {
                 assertThat(process.getValue().awaitExit()).isEqualTo(70);
                 assertThat(process.getValue().errors())
                         .anyMatch(line -> line.startsWith("holdfast: ")

@@ -7,6 +7,7 @@ import dev.holdfast.client.Holdfast;
 import dev.holdfast.client.InMemoryLocks;
 import java.time.Duration;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import net.javacrumbs.shedlock.core.ClockProvider;
@@ -48,7 +49,7 @@ class RunningTaskTest {
     @Test
     void lockAtLeastForBeyondTheLimitIsRefusedAndChangesNothing() {
         Duration tooLong = Duration.ofHours(25);
-        LockProvider table = new HoldfastLockProvider(new InMemoryLocks().pod(), "table")::lock;
+        LockProvider table = any -> Optional.of(() -> {});
         for (LockProvider provider : List.of(one, new MigratingLockProvider(one, table))) {
             assertThatThrownBy(() -> provider.lock(terms(tooLong)))
                     .isInstanceOf(LockException.class)

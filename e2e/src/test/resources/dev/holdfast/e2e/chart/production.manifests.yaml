@@ -1020,6 +1020,20 @@ spec:
           labels:
             severity: warning
             team: platform
+        - alert: HoldfastHandOverDelayed
+          annotations:
+            description: Pod {{ $labels.pod }} in namespace {{ $labels.namespace }} has been
+              asked to give up lock {{ $labels.lock }}, or a shard of it, over five minutes
+              ago. Its work has not stopped, so no other pod can start. If the work hangs,
+              delete the pod.
+            runbook_url: https://wiki.example/holdfast/alerts#holdfasthandoverdelayed
+            summary: Pod {{ $labels.namespace }}/{{ $labels.pod }}{{ with $labels.cluster
+              }} in cluster {{ . }}{{ end }} delays a hand-over of lock {{ $labels.lock }}
+          expr: max by (cluster, namespace, lock, pod) (holdfast_lock_handover_wait_seconds)
+            > 300
+          labels:
+            severity: warning
+            team: platform
         - alert: HoldfastMutexLeaseLost
           annotations:
             description: '{{ $value | printf "%.0f" }} leases on keys of lock {{ $labels.lock

@@ -218,7 +218,7 @@ class LockStatusWriterTest {
                 across,
                 PauseController.PauseStatus.NOT_PAUSED,
                 Optional.empty(),
-                DegradedCondition.detectPodsNotReporting(pods));
+                DegradedCondition.ofShards(pods));
         status().write(lock, new NodeSetResolution.Waiting("NodeSetStarting", aboutNodes), pods, across, mode);
     }
 
