@@ -14,7 +14,6 @@ import java.util.stream.Collectors;
  */
 final class LongRoundWarnings {
 
-    private static final Duration DEFAULT_THRESHOLD = Duration.ofSeconds(30);
     private static final long MAX_WARNING_INTERVAL_NANOS =
             Duration.ofMinutes(10).toNanos();
 
@@ -32,10 +31,7 @@ final class LongRoundWarnings {
      * @param roundDurationsByShard how long each running round has lasted, by shard number
      * @param now a reading of {@link System#nanoTime}
      */
-    Optional<String> warningIfDue(Map<Integer, Duration> roundDurationsByShard, Duration handOverTimeout, long now) {
-        Duration threshold = handOverTimeout.compareTo(WorkerState.DEFAULT_HAND_OVER_TIMEOUT) < 0
-                ? handOverTimeout
-                : DEFAULT_THRESHOLD;
+    Optional<String> warningIfDue(Map<Integer, Duration> roundDurationsByShard, Duration threshold, long now) {
         Map<Integer, Duration> overdue = new TreeMap<>(roundDurationsByShard);
         overdue.values().removeIf(age -> age.compareTo(threshold) <= 0);
         if (overdue.isEmpty() || (warningIntervalNanos > 0 && now - nextWarningAtNanos < 0)) {

@@ -14,7 +14,7 @@ import org.junit.jupiter.api.Test;
 
 class LongRoundWarningsTest {
 
-    private static final Duration TIMEOUT = new WorkerState().handOverTimeout();
+    private static final Duration TIMEOUT = ofSeconds(30);
 
     private final LongRoundWarnings rounds = new LongRoundWarnings("outbox");
 

@@ -36,6 +36,9 @@ final class ShardState {
      */
     private static final Duration POLL_INTERVAL_AFTER_RESIGNING = Duration.ofMillis(500);
 
+    /** What a poll reports for a lock without a hand-over timeout. Clients warn of rounds that outlast it. */
+    private static final Duration LONG_ROUND = Duration.ofSeconds(30);
+
     private final Shards shards;
     private final ShardEventDispatcher eventDispatcher;
     private final LockWorkers workers;
@@ -123,10 +126,7 @@ final class ShardState {
                 render(election -> LockWorkers.leadershipForWorker(election, polled.validityByTerm()), true, tryFinish),
                 shards.elections().getFirst(),
                 waitsToRejoin ? POLL_INTERVAL_AFTER_RESIGNING : polled.pollAfter());
-        if (!shards.hasHandOverTimeout()) {
-            json.remove("handOverTimeoutMs"); // Clients warn of rounds that outlast it, or 30 s if it is absent.
-        }
-        return json;
+        return shards.hasHandOverTimeout() ? json : json.put("handOverTimeoutMs", LONG_ROUND.toMillis());
     }
 
     JsonObject renderAfterResignation(Call call) {

@@ -1284,7 +1284,7 @@ components:
           type: integer
           format: int64
           minimum: 1
-          description: Only in the response to a worker's poll. The lock's `shardHandOverTimeout`, if it has one.
+          description: Only in the response to a worker's poll. How long a round may run before a client warns of it. That is the lock's `shardHandOverTimeout`, or 30 s without one.
     Shard:
       type: object
       additionalProperties: true

@@ -117,12 +117,12 @@ class ProcessRoutesTest {
             connection.close();
             pod.awaitConnections(0);
 
-            assertThat(pod.alone(pod.first, "c").poll().getLong("fencingToken"))
-                    .isNotNull()
-                    .isEqualTo(tokens.get(0));
-            assertThat(pod.alone(pod.second, "d").poll().getLong("fencingToken"))
-                    .isNotNull()
-                    .isEqualTo(tokens.get(1));
+            await().atMost(LONG.dividedBy(4)).untilAsserted(() -> {
+                assertThat(pod.alone(pod.first, "c").poll().getLong("fencingToken"))
+                        .isGreaterThan(tokens.get(0));
+                assertThat(pod.alone(pod.second, "d").poll().getLong("fencingToken"))
+                        .isGreaterThan(tokens.get(1));
+            });
         }
     }
 

@@ -373,7 +373,7 @@ class WorkerRoutesTest {
     @Test
     void pollForShardsReportsTheHandOverTimeout() throws Exception {
         try (ShardedPod pod = shardedPod()) {
-            assertThat(worker(pod, "a").poll().containsKey("handOverTimeoutMs")).isFalse();
+            assertThat(worker(pod, "a").poll().getLong("handOverTimeoutMs")).isEqualTo(30_000);
 
             pod.shards.setHandOverTimeout(Optional.of(Duration.ofMinutes(5)));
 
