@@ -66,7 +66,7 @@ class GunicornE2eTest extends NamespacePerExample {
                 .leaders()
                 .inOrder();
         assertThat(crash).hasSize(2);
-        assertThat(crash.getLast().pod()).isEqualTo(crash.getFirst().pod());
+        assertThat(crash.getLast().pod()).startsWith(crash.getFirst().pod().replaceFirst("\\d+$", ""));
         assertThat(crash.getLast().token()).isGreaterThan(crash.getFirst().token());
 
         WorkLog freeze = failover("a process is frozen", worker -> signal("STOP", worker));

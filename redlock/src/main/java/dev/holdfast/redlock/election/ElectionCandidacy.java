@@ -25,6 +25,7 @@ final class ElectionCandidacy {
     private int preferenceRank;
     private Duration campaignBackoff = Duration.ZERO;
     private Tick backoffStartedAt;
+    private boolean joinsQueueFirst;
 
     /**
      * Whether more than {@link #DEFAULT_BACKOFF} is left of the backoff, during which this process does not try to
@@ -72,6 +73,11 @@ final class ElectionCandidacy {
         backoffStartedAt = redlock.now();
     }
 
+    /** Makes the first request of the next campaign join the lock's queue, instead of trying to acquire the lock. */
+    void joinQueueBeforeNextAttempt() {
+        joinsQueueFirst = true;
+    }
+
     /**
      * Starts a contender, which tries to acquire the lock once the backoff has ended. Changes of the priority are
      * passed on to it until {@link #endCampaign}.
@@ -81,7 +87,9 @@ final class ElectionCandidacy {
         Duration left = campaignBackoff.minusNanos(redlock.now().leastSince(backoffStartedAt));
         isInLongBackoff = left.compareTo(DEFAULT_BACKOFF) > 0;
         applyPriority();
-        contender.start(left);
+        // With any backoff, a contender begins in the queue.
+        contender.start(joinsQueueFirst && !left.isPositive() ? Duration.ofNanos(1) : left);
+        joinsQueueFirst = false;
         if (isInLongBackoff) {
             driver.submitAfter(
                     new CompletableFuture<>(), left.minus(DEFAULT_BACKOFF), () -> onLongBackoffEnding(contender));

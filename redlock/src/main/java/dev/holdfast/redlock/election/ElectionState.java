@@ -102,9 +102,6 @@ class ElectionState {
      */
     private static final Duration SHARD_SUCCESSOR_RESERVATION_DURATION = Duration.ofMillis(800);
 
-    /** With any backoff, a contender's first request joins the lock's queue instead of trying to acquire the lock. */
-    private static final Duration BACKOFF_THAT_JOINS_QUEUE_AT_ONCE = Duration.ofNanos(1);
-
     /** How often a hand-over that is waiting for a worker to stop checks whether it must keep waiting. */
     private static final Duration WORKER_CHECK_INTERVAL = Duration.ofMillis(250);
 
@@ -595,7 +592,8 @@ class ElectionState {
         Departure departure = mayStillWork ? Departure.VANISHED : term.releaseKind();
         if (term.successor().equals(redlock.holder()) && term.campaignBackoff().isZero()) {
             // The Redis nodes reserve a released lock only for a successor that is in their queue. So join it first.
-            campaignAfterBackoff(BACKOFF_THAT_JOINS_QUEUE_AT_ONCE);
+            candidacy.joinQueueBeforeNextAttempt();
+            onReleaseFinished(term);
             term.lease.release(term.successor(), departure);
         } else {
             submitWhenDoneOrTimedOut(term.lease.release(term.successor(), departure), () -> onReleaseFinished(term));

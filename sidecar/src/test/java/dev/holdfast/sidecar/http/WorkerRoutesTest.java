@@ -194,6 +194,23 @@ class WorkerRoutesTest {
         }
     }
 
+    @Test
+    void newTermAfterACrashGoesToThisPodAlthoughAnotherHasWaitedLonger() throws Exception {
+        try (LeaderPod pod = new LeaderPod(LONG);
+                Election standby = new Election(pods.cluster.client("pod-d"), Lock.named(pod.election.lock(), LONG))) {
+            DedicatedConnection crashing = pod.worker("a").connect();
+            long token = pod.worker("a").lead();
+            standby.start();
+            await().until(() -> standby.leadership() instanceof Leadership.Following(var holder) && holder.isPresent());
+
+            crashing.close();
+            pod.awaitConnections(0);
+
+            assertThat(pod.worker("b").lead()).isGreaterThan(token);
+            assertThat(standby.term()).isEmpty();
+        }
+    }
+
     @ParameterizedTest
     @ValueSource(booleans = {false, true})
     void onlyAWorkerThatAppearsAfterACrashGetsANewTermAtOnce(boolean isReset) throws Exception {
