@@ -74,6 +74,7 @@ record DegradedCondition(String reason, String message, List<String> affectedPod
     private static Optional<DegradedCondition> detectDelayedHandOver(LockHolders pods) {
         return Optional.of(pods.holderPods().stream()
                         .map(pod -> pod.getMetadata().getName())
+                        .distinct()
                         .filter(name -> PauseController.reports(Flag.OVERDUE, name, pods))
                         .sorted()
                         .toList())

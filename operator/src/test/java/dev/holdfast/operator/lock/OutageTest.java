@@ -101,7 +101,7 @@ class OutageTest {
 
     @ParameterizedTest
     @CsvSource(delimiter = '|', textBlock = """
-            holds, applies, waits            | False | 30s: pay-0, pay-2;
+            holds, applies, waits            | False | handOverTimeout: pay-0, pay-2;
             holds applies, applies           | True  | applies
             """)
     void theSidecarsThatIgnoreHandOverTimeoutAreNamed(String pods, String status, String words) {

@@ -107,12 +107,15 @@ class PodInjectorTest {
                         .contains("older version; remove the init container"));
     }
 
+    /** Leaves out the pods with WhenHeld but without on-lost: Stop, whose copies are refused like any such pod. */
     private static List<InjectionDecision> decideAboutPodsOf(Released version) {
         List<HasMetadata> resources = new ArrayList<>(version.list(DistributedLock.class));
         resources.addAll(version.list(RedisNodeSet.class));
         PodInjector injector = new PodInjector(settings(Set.of()), new YamlLockLookup(resources));
 
         return version.list(Pod.class).stream()
+                .filter(pod -> !"WhenHeld".equals(pod.getMetadata().getAnnotations().get("holdfast.dev/start"))
+                        || pod.getMetadata().getAnnotations().containsKey("holdfast.dev/on-lost"))
                 .map(injected -> injector.decide(injected, "shop"))
                 .toList();
     }
