@@ -80,7 +80,7 @@ class UpgradesE2eTest {
                 new Workers(shell, "payments", "orders").withShards("parts", SHARDS),
                 new Workers(shell, "ledger"),
                 new Workers(shell, "billing"));
-        paused = new Workers(shell, "reports").withShards("rows", 1);
+        paused = new Workers(shell, "reports").withShards("rows", 2);
         helm = new HelmProgram(installation);
     }
 
@@ -153,7 +153,7 @@ class UpgradesE2eTest {
                 apiVersion: holdfast.dev/v1alpha1
                 kind: DistributedLock
                 metadata: {name: rows}
-                spec: {mode: Shards, shards: 1}
+                spec: {mode: Shards, shards: 2}
                 """.formatted(volumes.storageClass(), SHARDS)));
     }
 
