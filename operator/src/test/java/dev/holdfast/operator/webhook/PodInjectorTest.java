@@ -114,8 +114,9 @@ class PodInjectorTest {
         PodInjector injector = new PodInjector(settings(Set.of()), new YamlLockLookup(resources));
 
         return version.list(Pod.class).stream()
-                .filter(pod -> !"WhenHeld".equals(pod.getMetadata().getAnnotations().get("holdfast.dev/start"))
-                        || pod.getMetadata().getAnnotations().containsKey("holdfast.dev/on-lost"))
+                .filter(pod ->
+                        !"WhenHeld".equals(pod.getMetadata().getAnnotations().get("holdfast.dev/start"))
+                                || pod.getMetadata().getAnnotations().containsKey("holdfast.dev/on-lost"))
                 .map(injected -> injector.decide(injected, "shop"))
                 .toList();
     }
