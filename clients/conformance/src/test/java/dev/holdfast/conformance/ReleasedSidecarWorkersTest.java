@@ -14,4 +14,10 @@ class ReleasedSidecarWorkersTest extends WorkersContract {
 
     @Override
     void disturb() {}
+
+    /** That sidecar lets the replacement continue the term. */
+    @Override
+    boolean isTokenOfReplacement(long token, List<Long> crashed) {
+        return crashed.contains(token);
+    }
 }

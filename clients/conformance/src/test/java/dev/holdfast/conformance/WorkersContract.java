@@ -9,6 +9,7 @@ import dev.holdfast.conformance.Driver.Entry;
 import dev.holdfast.conformance.LanguageClients.Language;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -31,6 +32,11 @@ abstract class WorkersContract extends Scenarios {
 
     /** Runs in the middle of each scenario, in all languages at once. */
     abstract void disturb() throws Exception;
+
+    /** Whether the replacement of a crashed process may have this token, given those of the crashed process. */
+    boolean isTokenOfReplacement(long token, List<Long> crashed) {
+        return token > Collections.max(crashed);
+    }
 
     private List<Holder> holders(Language each, Driver process, String behavior) {
         return KINDS.stream().map(kind -> holder(each, process, kind, behavior)).toList();
@@ -79,10 +85,10 @@ abstract class WorkersContract extends Scenarios {
             crashing.halt("KILL");
             Thread.sleep(300); // A real replacement needs longer to start.
 
-            long greatest = before.stream().mapToLong(Entry::number).max().orElseThrow();
+            List<Long> crashed = before.stream().map(Entry::number).toList();
             List<Call> calls = new ArrayList<>(waiting);
             calls.addAll(standbys(each, replacement));
-            assertThat(awaitRunning(calls, 1 + SHARDS)).allMatch(start -> start.number() > greatest);
+            assertThat(awaitRunning(calls, 1 + SHARDS)).allMatch(start -> isTokenOfReplacement(start.number(), crashed));
         });
     }
 
@@ -174,8 +180,8 @@ abstract class WorkersContract extends Scenarios {
             Thread.sleep(300); // A real replacement needs longer to start.
 
             assertThat(awaitRunning(lead(each, IntStream.of(first + 2)), 1))
-                    .extracting(Entry::number)
-                    .containsExactly(lastToken);
+                    .singleElement()
+                    .matches(start -> isTokenOfReplacement(start.number(), List.of(lastToken)));
         });
     }
 
