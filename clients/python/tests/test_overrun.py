@@ -57,6 +57,17 @@ async def main():
 asyncio.run(main())
 """
 
+# The loop stays blocked for longer than the lease. The argument is the step that the work is in meanwhile.
+LONG_BLOCK = """
+holdfast._memory._LEASE_SECONDS = 1
+async def main():
+    with contextlib.suppress(holdfast.LeaseLostError):
+        async with locks.async_pod().leader("reports") as lease:
+            asyncio.get_running_loop().call_later(0.1, time.sleep, 4)
+            %s
+asyncio.run(main())
+"""
+
 
 def run(code: str, locks: str = "as a sidecar") -> subprocess.CompletedProcess[str]:
     return subprocess.run([sys.executable, "-c", PROGRAM + code, locks], capture_output=True, text=True, timeout=30)
@@ -67,6 +78,8 @@ def run(code: str, locks: str = "as a sidecar") -> subprocess.CompletedProcess[s
     [
         pytest.param("with lost_lease() as lease: lease.on_end(lambda: time.sleep(60))", id="callback"),
         pytest.param("slow_down_log(60)\nwith lost_lease(): time.sleep(60)", id="block with a blocked log"),
+        pytest.param(LONG_BLOCK % "time.sleep(60)", id="step that blocks the loop"),
+        pytest.param(LONG_BLOCK % "await lease.to_thread(time.sleep, 3.8)", id="thread beside a blocked loop"),
     ],
 )
 def test_overrun_exits_without_hooks(code: str) -> None:
@@ -76,7 +89,14 @@ def test_overrun_exits_without_hooks(code: str) -> None:
     assert "holdfast: reports: exiting, because the work still runs" in result.stderr
 
 
-@pytest.mark.parametrize("code", [SLOW_LOG_AFTER_THE_WORK, BLOCKED_LOOP], ids=["slow log", "blocked loop"])
+@pytest.mark.parametrize(
+    "code",
+    [
+        pytest.param(SLOW_LOG_AFTER_THE_WORK, id="slow log"),
+        pytest.param(BLOCKED_LOOP, id="blocked loop"),
+        pytest.param(LONG_BLOCK % "await asyncio.sleep(60)", id="loop that other code blocks"),
+    ],
+)
 def test_work_that_returns_in_time_causes_no_exit(code: str) -> None:
     result = run(code)
 

@@ -4,6 +4,7 @@ import logging
 import math
 from collections.abc import AsyncIterator, Callable, Iterator
 
+from ._blocked_loop import CHECKS_DURING_TIME_TO_STOP, check_thread
 from ._callbacks import EndCallbacks
 from ._clock import now
 from ._errors import ClosedError, HoldfastError, LeaseLostError
@@ -57,6 +58,8 @@ class Term:
         self._sleeper_wakeups: set[Wakeup] = set()
         self._has_watchdog = False
         self._is_block_running = False
+        self._block_task: asyncio.Task[object] | None = None  # The task that runs the block, with asyncio.
+        self._late_checks = 0  # How many checks in a row have seen the async work run after it had to stop.
         self._extend(grant, sent_at)
         sidecar.close_callbacks.add(self.stop)
 
@@ -178,6 +181,8 @@ class Term:
             self._has_watchdog = True
             if exit_on_overrun:
                 _terms_that_exit_on_overrun.add(self)
+                if isinstance(self._sidecar.runtime, AsyncioRuntime):
+                    self.cleanups.append(check_thread.add(self._check_outside_event_loop))
             self.cleanups.append(self._sidecar.runtime.start_shielded(self._run_watchdog))
 
     async def _run_watchdog(self) -> None:
@@ -196,6 +201,20 @@ class Term:
             if self.is_held():
                 self.validity.schedule_next_check()
 
+    def _check_outside_event_loop(self) -> None:
+        """Exits if the work overruns in a step that blocks the event loop, or in a ``Lease.to_thread`` call.
+
+        Work that merely waits for an event loop that other code blocks does nothing, so it causes no exit.
+        """
+        task = self._block_task
+        is_running = bool(self.thread_tracker.to_thread_call_thread_ids) or (
+            task is not None and asyncio.current_task(task.get_loop()) is task
+        )
+        self._late_checks = self._late_checks + 1 if is_running and self.validity.work_time_left() <= 0 else 0
+        is_overrun = self._late_checks > CHECKS_DURING_TIME_TO_STOP and not self.validity.remaining()
+        if is_overrun and self in _terms_that_exit_on_overrun:
+            self._on_overrun()
+
     def _on_overrun(self) -> None:
         overrun = (
             f"the work still runs, and another pod may do the same now ({self.stop_error()}); call lease.check() before"
@@ -210,10 +229,12 @@ class Term:
     def running_block(self) -> Iterator[None]:
         """Wraps the application's code, so that the client's own steps after it never count as an overrun."""
         self._is_block_running = True
+        if isinstance(self._sidecar.runtime, AsyncioRuntime):
+            self._block_task = asyncio.current_task()
         try:
             yield
         finally:
-            self._is_block_running = False
+            self._is_block_running, self._block_task = False, None
 
     @contextlib.contextmanager
     def raise_if_lost(self) -> Iterator[None]:
