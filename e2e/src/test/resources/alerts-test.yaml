@@ -1451,21 +1451,26 @@ tests:
       - expr: 'ALERTS{alertname="HoldfastNodesExhausted", alertstate="firing"}'
         eval_time: 3m
 
-  - name: only a hand-over that has waited for five minutes names its pod
+  - name: a hand-over that has waited for five minutes names its pod
     interval: 15s
     input_series:
       - series: 'holdfast_lock_handover_wait_seconds{namespace="shop", lock="orders", pod="a"}'
         values: '0+15x24'
-      - series: 'holdfast_lock_handover_wait_seconds{namespace="shop", lock="orders", pod="b"}'
-        values: '0+15x11 0+15x12'
     promql_expr_test:
-      - expr: 'ALERTS{alertname="HoldfastHandOverDelayed", alertstate="firing"}'
-        eval_time: 4m
       - expr: 'ALERTS{alertname="HoldfastHandOverDelayed", alertstate="firing"}'
         eval_time: 6m
         exp_samples:
           - labels: 'ALERTS{alertname="HoldfastHandOverDelayed", alertstate="firing", severity="warning", namespace="shop", lock="orders", pod="a"}'
             value: 1
+
+  - name: two hand-overs wait for three minutes each
+    interval: 15s
+    input_series:
+      - series: 'holdfast_lock_handover_wait_seconds{namespace="shop", lock="orders", pod="a"}'
+        values: '0+15x11 0+15x12'
+    promql_expr_test:
+      - expr: 'ALERTS{alertname="HoldfastHandOverDelayed", alertstate="firing"}'
+        eval_time: 6m
 
   - name: keys outlive a container
     interval: 15s

@@ -88,7 +88,8 @@ abstract class WorkersContract extends Scenarios {
             List<Long> crashed = before.stream().map(Entry::number).toList();
             List<Call> calls = new ArrayList<>(waiting);
             calls.addAll(standbys(each, replacement));
-            assertThat(awaitRunning(calls, 1 + SHARDS)).allMatch(start -> isTokenOfReplacement(start.number(), crashed));
+            assertThat(awaitRunning(calls, 1 + SHARDS))
+                    .allMatch(start -> isTokenOfReplacement(start.number(), crashed));
         });
     }
 

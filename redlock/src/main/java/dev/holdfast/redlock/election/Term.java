@@ -55,9 +55,9 @@ final class Term {
     private Optional<Tick> workerReservedAt = Optional.empty();
 
     /** The longest-lasting validity that a caller other than the worker may rely on; null if there is none. */
-    private @Nullable Grant grantToOtherCallers;
+    private @Nullable GrantedValidity grantToOtherCallers;
 
-    private record Grant(Tick at, Duration validFor) {}
+    private record GrantedValidity(Tick at, Duration validFor) {}
 
     private Term(Lease lease, Instant since, int shardCount) {
         this.shardCount = shardCount;
@@ -135,7 +135,7 @@ final class Term {
 
     private void recordGrantToOtherCallers(Duration validFor, Tick now) {
         if (validFor.compareTo(remainingValidityOfOtherCallers(now)) > 0) {
-            grantToOtherCallers = new Grant(now, validFor);
+            grantToOtherCallers = new GrantedValidity(now, validFor);
         }
     }
 
