@@ -196,6 +196,16 @@ class OlderVersionsTest {
     }
 
     @Test
+    void helmNamesTheWhenHeldPodsThatARolloutHasLeft() {
+        install(FORMAT_7, IMAGE);
+        createWorkload("apps/v1", "StatefulSet", "name: fixed", selectedTemplate(""));
+        createWhenHeldPod("fixed-0", controller("apps/v1", "StatefulSet", "fixed"));
+        createWhenHeldPod("web-1-a", controller("apps/v1", "ReplicaSet", "web-1"));
+
+        assertThatThrownBy(() -> helm(Map.of())).hasMessageContaining(": team/fixed-0, team/web-1-a; wait for");
+    }
+
+    @Test
     void helmAcceptsWhatCreatesNoRefusedPod() {
         install(FORMAT_7, IMAGE);
         createWorkload("batch/v1", "Job", "name: stops", template(WHEN_HELD + ", holdfast.dev/on-lost: Stop", "Never"));
@@ -220,7 +230,6 @@ class OlderVersionsTest {
                 "ReplicaSet",
                 "name: canary-1, " + controller("argoproj.io/v1alpha1", "Rollout", "canary"),
                 "replicas: 0, " + selectedTemplate(WHEN_HELD));
-        createWhenHeldPod("fixed-1-a", controller("apps/v1", "ReplicaSet", "fixed-1"));
         createWhenHeldPod("bare", "");
         client.resource(createWhenHeldPod("step", controller("argoproj.io/v1alpha1", "Workflow", "ended")))
                 .subresource("status")
