@@ -60,10 +60,15 @@ asyncio.run(main())
 # The loop stays blocked for longer than the lease. The argument is the step that the work is in meanwhile.
 LONG_BLOCK = """
 holdfast._memory._LEASE_SECONDS = 1
+async def block_when(event):
+    await event.wait()
+    time.sleep(4)
 async def main():
+    is_leading = asyncio.Event()
+    other_task = asyncio.create_task(block_when(is_leading))
     with contextlib.suppress(holdfast.LeaseLostError):
         async with locks.async_pod().leader("reports") as lease:
-            asyncio.get_running_loop().call_later(0.1, time.sleep, 4)
+            is_leading.set()
             %s
 asyncio.run(main())
 """
@@ -79,6 +84,7 @@ def run(code: str, locks: str = "as a sidecar") -> subprocess.CompletedProcess[s
         pytest.param("with lost_lease() as lease: lease.on_end(lambda: time.sleep(60))", id="callback"),
         pytest.param("slow_down_log(60)\nwith lost_lease(): time.sleep(60)", id="block with a blocked log"),
         pytest.param(LONG_BLOCK % "time.sleep(60)", id="step that blocks the loop"),
+        pytest.param(LONG_BLOCK % "other_task.cancel(); await asyncio.gather(block_when(is_leading))", id="child task"),
         pytest.param(LONG_BLOCK % "await lease.to_thread(time.sleep, 3.8)", id="thread beside a blocked loop"),
     ],
 )

@@ -58,7 +58,6 @@ class Term:
         self._sleeper_wakeups: set[Wakeup] = set()
         self._has_watchdog = False
         self._is_block_running = False
-        self._block_task: asyncio.Task[object] | None = None  # The task that runs the block, with asyncio.
         self._late_checks = 0  # How many checks in a row have seen the async work run after it had to stop.
         self._extend(grant, sent_at)
         sidecar.close_callbacks.add(self.stop)
@@ -182,7 +181,8 @@ class Term:
             if exit_on_overrun:
                 _terms_that_exit_on_overrun.add(self)
                 if isinstance(self._sidecar.runtime, AsyncioRuntime):
-                    self.cleanups.append(check_thread.add(self._check_outside_event_loop))
+                    loop = asyncio.get_running_loop()
+                    self.cleanups.append(check_thread.add(lambda: self._check_outside_event_loop(loop)))
             self.cleanups.append(self._sidecar.runtime.start_shielded(self._run_watchdog))
 
     async def _run_watchdog(self) -> None:
@@ -201,14 +201,13 @@ class Term:
             if self.is_held():
                 self.validity.schedule_next_check()
 
-    def _check_outside_event_loop(self) -> None:
+    def _check_outside_event_loop(self, loop: asyncio.AbstractEventLoop) -> None:
         """Exits if the work overruns in a step that blocks the event loop, or in a ``Lease.to_thread`` call.
 
         Work that merely waits for an event loop that other code blocks does nothing, so it causes no exit.
         """
-        task = self._block_task
         is_running = bool(self.thread_tracker.to_thread_call_thread_ids) or (
-            task is not None and asyncio.current_task(task.get_loop()) is task
+            self._is_block_running and self.thread_tracker.is_task_of_work(asyncio.current_task(loop))
         )
         self._late_checks = self._late_checks + 1 if is_running and self.validity.work_time_left() <= 0 else 0
         is_overrun = self._late_checks > CHECKS_DURING_TIME_TO_STOP and not self.validity.remaining()
@@ -229,12 +228,10 @@ class Term:
     def running_block(self) -> Iterator[None]:
         """Wraps the application's code, so that the client's own steps after it never count as an overrun."""
         self._is_block_running = True
-        if isinstance(self._sidecar.runtime, AsyncioRuntime):
-            self._block_task = asyncio.current_task()
         try:
             yield
         finally:
-            self._is_block_running, self._block_task = False, None
+            self._is_block_running = False
 
     @contextlib.contextmanager
     def raise_if_lost(self) -> Iterator[None]:

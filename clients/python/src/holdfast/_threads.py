@@ -5,6 +5,7 @@ Async work runs its blocking calls in threads. Cancelling the ``await`` of such 
 
 import contextlib
 import enum
+import gc
 import sys
 import threading
 import weakref
@@ -93,6 +94,11 @@ class WorkThreadTracker:
     def has_confirmed_work(self) -> bool:
         """Returns whether a thread is known to run a call of the work, as of the last ``find_leftover_work``."""
         return bool(self.to_thread_call_thread_ids) or self._last_result is LeftoverWork.CONFIRMED
+
+    def is_task_of_work(self, task: object) -> bool:
+        """Returns whether this is the work's task, or a task that the work has started."""
+        # Task.get_context needs Python 3.12.
+        return self._is_any_context_from_work([each for each in gc.get_referents(task) if isinstance(each, Context)])
 
     def busy_threads(self) -> dict[int, ThreadCall]:
         if getattr(sys, "_is_gil_enabled", lambda: True)():
