@@ -200,9 +200,13 @@ class ShardRoutesTest {
     void streamJoinsAndShowsTheMostShardsUntilThePodStops() throws Exception {
         ShardedPod pod = pod("streamed", 64);
         try (EventReader events = pod.events()) {
-            assertThat(events.next().name()).isEqualTo("state");
-            EventReader.Event all = events.await(event -> ShardedPod.hasAllShards(event.data()));
-            assertThat(all.name()).isEqualTo("shards");
+            EventReader.Event first = events.next();
+            assertThat(first.name()).isEqualTo("state");
+            // The pod joins before the first event is written, so that event may already have all shards.
+            EventReader.Event all = ShardedPod.hasAllShards(first.data())
+                    ? first
+                    : events.await(event -> ShardedPod.hasAllShards(event.data()));
+            assertThat(all.name()).isEqualTo(all == first ? "state" : "shards");
             assertThat(all.data().getLong("validForMs")).isPositive();
             pod.check(all);
 
