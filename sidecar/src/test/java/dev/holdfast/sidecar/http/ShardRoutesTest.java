@@ -206,7 +206,7 @@ class ShardRoutesTest {
             EventReader.Event all = ShardedPod.hasAllShards(first.data())
                     ? first
                     : events.await(event -> ShardedPod.hasAllShards(event.data()));
-            assertThat(all.name()).isEqualTo(all == first ? "state" : "shards");
+            assertThat(all.name()).isEqualTo(all.equals(first) ? "state" : "shards");
             assertThat(all.data().getLong("validForMs")).isPositive();
             pod.check(all);
 
