@@ -13,7 +13,7 @@
 
   <properties>
     <jetcd.version>0.8.7</jetcd.version>
-    <redisson.version>4.7.0</redisson.version>
+    <redisson.version>4.9.0</redisson.version>
   </properties>
 
   <dependencyManagement>

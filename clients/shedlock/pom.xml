@@ -103,7 +103,7 @@
     <dependency>
       <groupId>com.zaxxer</groupId>
       <artifactId>HikariCP</artifactId>
-      <version>7.0.2</version>
+      <version>7.1.0</version>
       <scope>test</scope>
     </dependency>
   </dependencies>

@@ -22,8 +22,8 @@
     <spring.version>6.2.19</spring.version>
     <hibernate.version>6.6.53.Final</hibernate.version>
     <!-- Its health indicators have other packages. -->
-    <spring-boot-4.version>4.1.3</spring-boot-4.version>
-    <spring-integration-7.version>7.1.3</spring-integration-7.version>
+    <spring-boot-4.version>4.2.1</spring-boot-4.version>
+    <spring-integration-7.version>7.2.1</spring-integration-7.version>
   </properties>
 
   <dependencies>
@@ -120,7 +120,7 @@
     <dependency>
       <groupId>com.zaxxer</groupId>
       <artifactId>HikariCP</artifactId>
-      <version>7.0.2</version>
+      <version>7.1.0</version>
       <scope>test</scope>
     </dependency>
     <dependency>

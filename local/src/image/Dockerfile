@@ -1,6 +1,6 @@
 # From the project's root: docker build -f local/src/image/Dockerfile -t local .
 # The same as the image that Maven packs without Docker.
-FROM docker.io/library/maven:3.9-eclipse-temurin-25 AS build
+FROM docker.io/library/maven:3.10-eclipse-temurin-25 AS build
 WORKDIR /holdfast
 COPY . .
 RUN mvn -B -q -Dmaven.test.skip=true -pl local -am package

@@ -1,6 +1,6 @@
 # The ordinary way, from the project's root: docker build -f operator/src/image/Dockerfile -t operator .
 # The same as the image that Maven packs without Docker.
-FROM docker.io/library/maven:3.9-eclipse-temurin-25 AS build
+FROM docker.io/library/maven:3.10-eclipse-temurin-25 AS build
 WORKDIR /holdfast
 COPY . .
 RUN mvn -B -q -Dmaven.test.skip=true -pl operator -am package dependency:copy-dependencies -DincludeScope=runtime -DoutputDirectory=target/libraries \
