@@ -95,9 +95,9 @@ install_kubernetes() {
 CELERY=$CACHE/packages/celery
 install_celery() {
     [[ ! -x $CELERY/bin/celery ]] || return 0
-    conda_create python=3.13 "$CELERY" "Python 3.13"
+    conda_create python=3.15 "$CELERY" "Python 3.15"
     "$CELERY/bin/python" -m ensurepip >&2
-    "$CELERY/bin/python" -m compileall -q "$CELERY/lib/python3.13" >/dev/null || true # Some of its test files are invalid on purpose.
+    "$CELERY/bin/python" -m compileall -q "$CELERY/lib/python3.15" >/dev/null || true # Some of its test files are invalid on purpose.
     "$CELERY/bin/python" -m pip install --quiet 'celery[redis]==5.*'
 }
 

@@ -13,7 +13,7 @@ services:
 
   # Put your application here. It finds its sidecar on 127.0.0.1:4040, as in a pod.
   app: &app
-    image: docker.io/library/python:3.13-slim
+    image: docker.io/library/python:3.15-slim
     command: [python, -u, /app/worker.py]
     volumes: ["../examples/from-your-language:/app:ro", "../clients/python/src:/client:ro"]
     environment: {PYTHONPATH: /client}

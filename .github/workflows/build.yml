@@ -53,11 +53,18 @@ jobs:
         with:
           distribution: temurin
           java-version: 25
+      - name: Use the Maven of the wrapper, because the runner's is too old
+        run: |
+          ./mvnw --version | sed -n 's|^Maven home: \(.*\)|\1/bin|p' >>"$GITHUB_PATH"
       - uses: actions/setup-go@b7ad1dad31e06c5925ef5d2fc7ad053ef454303e # v7.0.0
         with:
           go-version: stable # The runner's own Go gets no security fixes.
           check-latest: true
           cache: false
+      - name: Install Python and Node, because the runner's are too old
+        run: |
+          "$CONDA/bin/conda" create --yes --prefix "$RUNNER_TEMP/languages" --override-channels --channel conda-forge python=3.15 nodejs=26
+          echo "$RUNNER_TEMP/languages/bin" >>"$GITHUB_PATH"
       # MariaDB's package would remove the runner's MySQL later. Without that one, .ci/programs takes MySQL from conda-forge.
       - run: sudo apt-get purge --yes 'mysql-server*'
       # The cluster needs root.
@@ -88,6 +95,9 @@ jobs:
         with:
           distribution: temurin
           java-version: 25
+      - name: Use the Maven of the wrapper, because the runner's is too old
+        run: |
+          ./mvnw --version | sed -n 's|^Maven home: \(.*\)|\1/bin|p' >>"$GITHUB_PATH"
       - run: e2e/gate KeyedMutexE2eTest,ReadinessGateE2eTest,SharedMemoryE2eTest
       - name: Check that no test was skipped, as all are if Testcontainers finds no Docker
         run: "! grep -rE '^ *<skipped' e2e/target/gate"

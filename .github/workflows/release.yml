@@ -52,6 +52,9 @@ jobs:
         with:
           distribution: temurin
           java-version: 25
+      - name: Use the Maven of the wrapper, because the runner's is too old
+        run: |
+          ./mvnw --version | sed -n 's|^Maven home: \(.*\)|\1/bin|p' >>"$GITHUB_PATH"
       - uses: actions/setup-go@b7ad1dad31e06c5925ef5d2fc7ad053ef454303e # v7.0.0
         with:
           go-version: stable # The runner's own Go gets no security fixes.
@@ -130,6 +133,9 @@ jobs:
           server-id: central
           server-username-env-var: CENTRAL_USERNAME
           server-password-env-var: CENTRAL_PASSWORD
+      - name: Use the Maven of the wrapper, because the runner's is too old
+        run: |
+          ./mvnw --version | sed -n 's|^Maven home: \(.*\)|\1/bin|p' >>"$GITHUB_PATH"
       - run: .github/release set-version "${GITHUB_REF_NAME#v}"
       - run: .github/release library
         env:

@@ -1,11 +1,11 @@
 module holdfast.dev/benchmarks
 
-go 1.26.0
+go 1.27.0
 
 require (
 	github.com/go-redsync/redsync/v4 v4.18.1
 	github.com/holdfast-dev/holdfast/clients/go v0.0.0
-	github.com/redis/go-redis/v9 v9.24.0
+	github.com/redis/go-redis/v9 v9.24.1
 )
 
 require (

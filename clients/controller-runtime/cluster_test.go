@@ -25,7 +25,6 @@ import (
 	"k8s.io/client-go/kubernetes"
 	leases "k8s.io/client-go/kubernetes/typed/coordination/v1"
 	"k8s.io/client-go/rest"
-	"k8s.io/utils/ptr"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/envtest"
 	"sigs.k8s.io/controller-runtime/pkg/manager"
@@ -52,7 +51,7 @@ func TestMain(m *testing.M) {
 	if etcd != "" && apiServer != "" {
 		os.Setenv("TEST_ASSET_ETCD", etcd)
 		os.Setenv("TEST_ASSET_KUBE_APISERVER", apiServer)
-		environment := &envtest.Environment{ControlPlaneStartTimeout: 3 * time.Minute, UseExistingCluster: ptr.To(false)}
+		environment := &envtest.Environment{ControlPlaneStartTimeout: 3 * time.Minute, UseExistingCluster: new(false)}
 		environment.ControlPlane.GetAPIServer().Configure().Set("advertise-address", "127.0.0.1").Set("endpoint-reconciler-type", "none")
 		controlPlane = must(environment.Start())
 		defer environment.Stop()
@@ -100,8 +99,8 @@ func newCluster(t *testing.T) *cluster {
 
 func (c *cluster) createLease(holder string, seconds int32, renewedAt time.Time, annotations map[string]string) {
 	must(c.leases.Create(c.Context(), &coordination.Lease{
-		ObjectMeta: metav1.ObjectMeta{Name: c.leaseName, Annotations: annotations},
-		Spec:       coordination.LeaseSpec{HolderIdentity: &holder, LeaseDurationSeconds: &seconds, RenewTime: &metav1.MicroTime{Time: renewedAt}},
+		Name: c.leaseName, Annotations: annotations,
+		Spec: coordination.LeaseSpec{HolderIdentity: &holder, LeaseDurationSeconds: &seconds, RenewTime: &metav1.MicroTime{Time: renewedAt}},
 	}, metav1.CreateOptions{}))
 }
 
@@ -167,7 +166,7 @@ func (c *cluster) newPod() *controllerPod {
 	p.options = ctrl.Options{
 		Metrics:        metrics.Options{BindAddress: "0"},
 		LeaderElection: true, LeaderElectionID: c.leaseName, LeaderElectionNamespace: "default",
-		LeaseDuration: ptr.To(15 * clusterSecond), RenewDeadline: ptr.To(10 * clusterSecond), RetryPeriod: ptr.To(2 * clusterSecond),
+		LeaseDuration: new(15 * clusterSecond), RenewDeadline: new(10 * clusterSecond), RetryPeriod: new(2 * clusterSecond),
 		Logger: funcr.New(func(_, line string) {
 			p.mu.Lock()
 			defer p.mu.Unlock()

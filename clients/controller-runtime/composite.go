@@ -216,10 +216,10 @@ func (c *compositeLock) buildRenewedLease(current *leaseSnapshot) *coordination.
 	lease, now := current.DeepCopy(), metav1.NowMicro()
 	isForeign := current.holder() != c.identity
 	if isForeign {
-		lease.Spec.HolderIdentity, lease.Spec.AcquireTime = ptr.To(c.identity), &now
-		lease.Spec.LeaseTransitions = ptr.To(ptr.Deref(lease.Spec.LeaseTransitions, 0) + 1)
+		lease.Spec.HolderIdentity, lease.Spec.AcquireTime = new(c.identity), &now
+		lease.Spec.LeaseTransitions = new(ptr.Deref(lease.Spec.LeaseTransitions, 0) + 1)
 	}
-	lease.Spec.RenewTime, lease.Spec.LeaseDurationSeconds = &now, ptr.To(int32(math.Ceil(c.timings.duration.Seconds())))
+	lease.Spec.RenewTime, lease.Spec.LeaseDurationSeconds = &now, new(int32(math.Ceil(c.timings.duration.Seconds())))
 
 	// Record the start of the migration window in an annotation when taking the Lease over from a pod without Holdfast.
 	// Also reset a timestamp that is invalid or in the future, because the real start is then unknown.

@@ -11,7 +11,6 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/tools/leaderelection/resourcelock"
-	"k8s.io/utils/ptr"
 )
 
 const (
@@ -252,7 +251,7 @@ func TestDeletedLeaseStaysDeletedAndEndsTheHour(t *testing.T) {
 	receive(c.replica, leader.elected)
 
 	// The API server creates a Lease on an update, so the deletion comes between a read and its renewal.
-	leader.beforeWrite.Store(ptr.To(func() { _ = c.leases.Delete(t.Context(), c.leaseName, metav1.DeleteOptions{}) }))
+	leader.beforeWrite.Store(new(func() { _ = c.leases.Delete(t.Context(), c.leaseName, metav1.DeleteOptions{}) }))
 
 	leader.awaitPolls(pollsPerLease)
 	expectNone(c.replica, leader.exits, "the leader has exited")

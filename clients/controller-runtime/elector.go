@@ -53,7 +53,7 @@ func (e elector) campaign(processCtx, ctx context.Context, t *termManager, stopR
 	var watching sync.WaitGroup
 	defer watching.Wait()
 	defer cancelCampaign()
-	goInGroup(&watching, func() {
+	watching.Go(func() {
 		e.api.awaitOutageRequiringResignation(ctx, t.leadingPhase.started)
 		cancelCampaign()
 	})
@@ -100,15 +100,6 @@ func (e elector) leadUntilTermEnds(ctx context.Context, t *termManager, lease ho
 	log.Info("Stopping leading", "reason", context.Cause(ctx).Error())
 	stopStandbyRunnables()
 	<-t.stop()
-}
-
-// goInGroup runs f in a goroutine of the group. It replaces WaitGroup.Go, which Go 1.24 lacks.
-func goInGroup(group *sync.WaitGroup, f func()) {
-	group.Add(1)
-	go func() {
-		defer group.Done()
-		f()
-	}()
 }
 
 // requireOneHolder returns an error if the lock allows several leaders. Controllers assume that they are the only

@@ -2,7 +2,7 @@
 // The script check also tests the versions in newest.mod.
 module github.com/holdfast-dev/holdfast/clients/controller-runtime
 
-go 1.24.0
+go 1.27.0
 
 require (
 	github.com/go-logr/logr v1.4.2

@@ -119,7 +119,7 @@ func (r *replica) requireNoError(err error) {
 }
 
 func (r *replica) createConfigMap(name string) {
-	r.configMaps.Add(&core.ConfigMap{ObjectMeta: ctrl.ObjectMeta{Namespace: "shop", Name: name}})
+	r.configMaps.Add(&core.ConfigMap{Namespace: "shop", Name: name})
 }
 
 func (r *replica) options() ctrl.Options {

@@ -151,7 +151,7 @@ func (m *singleTermManager) campaign(ctx context.Context, onEnd func(term contex
 		m.api.awaitUsable(ctx)
 		attempt, cancelCampaign := context.WithCancelCause(ctx)
 		var watching sync.WaitGroup
-		goInGroup(&watching, func() {
+		watching.Go(func() {
 			m.api.awaitOutageRequiringResignation(attempt, m.elected)
 			cancelCampaign(errAPIServerUnusable)
 		})

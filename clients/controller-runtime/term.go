@@ -6,7 +6,6 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/config"
@@ -74,7 +73,7 @@ func (t *termManager) Add(runnable manager.Runnable) error {
 	if t.termCtx.Err() != nil {
 		return errTermEnded
 	}
-	goInGroup(&t.runnables, func() {
+	t.runnables.Go(func() {
 		if err := t.startRunnable(runnable); err != nil {
 			t.endTerm(err)
 		}
@@ -128,7 +127,7 @@ func (t *termManager) Elected() <-chan struct{} {
 
 func (t *termManager) GetControllerOptions() config.Controller {
 	options := t.Manager.GetControllerOptions()
-	options.SkipNameValidation = ptr.To(true) // The warm-up setup has already registered the controller names.
+	options.SkipNameValidation = new(true) // The warm-up setup has already registered the controller names.
 	return options
 }
 

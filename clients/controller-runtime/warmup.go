@@ -6,7 +6,6 @@ import (
 	"sync"
 
 	toolscache "k8s.io/client-go/tools/cache"
-	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/config"
@@ -54,7 +53,7 @@ func (w *warmUpManager) run(ctx context.Context) error {
 		go func() { _ = each.Start(ctx) }()
 	}
 	for _, each := range w.controllers {
-		goInGroup(&warming, func() { _ = each.Warmup(ctx) })
+		warming.Go(func() { _ = each.Warmup(ctx) })
 	}
 	w.mu.Unlock()
 	warming.Wait()
@@ -65,7 +64,7 @@ func (*warmUpManager) Elected() <-chan struct{} { return nil }
 
 func (w *warmUpManager) GetControllerOptions() config.Controller {
 	options := w.Manager.GetControllerOptions()
-	options.EnableWarmup = cmp.Or(options.EnableWarmup, ptr.To(true))
+	options.EnableWarmup = cmp.Or(options.EnableWarmup, new(true))
 	return options
 }
 

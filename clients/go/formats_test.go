@@ -37,7 +37,7 @@ func TestFormatsMatchTheVectors(t *testing.T) {
 		}
 	}
 	for _, v := range vectors.IDs {
-		if !(Shard{Lease: Lease{slot: v.Shard}, shardCount: v.Of}).OwnsID(v.ID) {
+		if !(Shard{slot: v.Shard, shardCount: v.Of}).OwnsID(v.ID) {
 			t.Errorf("shard %d of %d does not own %d", v.Shard, v.Of, v.ID)
 		}
 	}

@@ -170,7 +170,7 @@ func (p *pollBatcher) sendBatch(polls []*batchedPoll) {
 		if isUnavailable {
 			poll.err = err
 		} else if isComplete && batchResponse.Polls[i] != nil {
-			poll.response = &response{grant: grant{Slot: noSlot}, status: batchResponse.status, sentAt: batchResponse.sentAt}
+			poll.response = &response{Slot: noSlot, status: batchResponse.status, sentAt: batchResponse.sentAt}
 			if json.Unmarshal(*batchResponse.Polls[i], poll.response) != nil {
 				poll.response = nil
 			}

@@ -1,5 +1,3 @@
-//go:build go1.25
-
 package holdfast
 
 import (
@@ -25,7 +23,6 @@ import (
 
 // TestQueueCases runs the cases that all clients share. clients/conformance/README.md describes their syntax.
 func TestQueueCases(t *testing.T) {
-	t.Setenv("GODEBUG", "asynctimerchan=0") // synctest needs the timers of Go 1.23, and go.mod names an earlier version.
 	text, err := os.ReadFile("../conformance/queue-cases.txt")
 	if err != nil {
 		t.Fatal(err)

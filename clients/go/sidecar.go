@@ -121,7 +121,7 @@ func (c *Client) startRequest(ctx context.Context, r request) (*http.Response, e
 // send sends a request and parses the response. Retryable failures wrap ErrUnavailable, and permanent ones ErrRefused.
 // The statuses 409 and 410 are not errors here, because their meaning depends on the request.
 func (c *Client) send(ctx context.Context, r request) (response, error) {
-	result := response{sentAt: clock.Now(), grant: grant{Slot: noSlot}}
+	result := response{sentAt: clock.Now(), Slot: noSlot}
 	httpResponse, err := c.startRequest(ctx, r)
 	if err != nil {
 		return result, err

@@ -1,4 +1,4 @@
-FROM docker.io/library/python:3.13-slim
+FROM docker.io/library/python:3.15-slim
 RUN pip install --no-cache-dir 'celery[redis]==5.*'
 WORKDIR /app
 COPY tasks.py ./

@@ -1,6 +1,6 @@
 module example.com/scheduled-jobs
 
-go 1.22
+go 1.27.0
 
 require github.com/holdfast-dev/holdfast/clients/go v0.0.0
 

@@ -67,13 +67,11 @@ func TestTimeoutsOnAHotKeyGetOneWarningButThoseBehindOneHolderNone(t *testing.T)
 
 	var callers sync.WaitGroup
 	for range 20 {
-		callers.Add(1)
-		go func() {
-			defer callers.Done()
+		callers.Go(func() {
 			for begun := time.Now(); warnings.Load() == 0 && time.Since(begun) < 30*time.Second; {
 				call("hot")
 			}
-		}()
+		})
 	}
 	callers.Wait()
 	if warnings.Load() != 1 {

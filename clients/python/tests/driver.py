@@ -77,7 +77,7 @@ class Call:
             yield
             if self.behavior == "stray":
                 raise ArithmeticError("the work has failed")
-        except (holdfast.HoldfastError, asyncio.CancelledError):
+        except holdfast.HoldfastError, asyncio.CancelledError:
             if self.behavior == "fail":
                 raise ArithmeticError("the cleanup has gone wrong") from None
             raise

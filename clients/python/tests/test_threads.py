@@ -361,8 +361,7 @@ def test_no_frame_of_another_thread_is_read_without_the_gil(locks, monkeypatch):
 
 
 BUSY_COLLECTOR = """
-import concurrent.futures, contextlib, gc, os, threading, time
-from holdfast._stacks import GcImminentError
+import concurrent.futures, gc, os, threading, time
 from holdfast._threads import WorkThreadTracker
 
 class Garbage:
@@ -382,8 +381,7 @@ gc.set_threshold(100)
 end, reads = time.monotonic() + 2, 0
 while time.monotonic() < end or reads < 100:
     Garbage(), time.sleep(0)
-    with contextlib.suppress(GcImminentError):
-        reads += bool(WorkThreadTracker().busy_threads())
+    reads += bool(WorkThreadTracker().busy_threads())
 os._exit(0)
 """
 

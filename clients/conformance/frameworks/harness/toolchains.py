@@ -14,7 +14,7 @@ from .sidecars import CLASS_PATH, JDK
 
 STAND_INS = pathlib.Path(__file__).parents[1] / "stand-ins"
 GO_CLIENT = "github.com/holdfast-dev/holdfast/clients/go"
-GO_MOD = f"module sample\n\ngo 1.22\n\nrequire {GO_CLIENT} v0.0.0\n\nreplace {GO_CLIENT} => .\n"
+GO_MOD = f"module sample\n\ngo 1.27\n\nrequire {GO_CLIENT} v0.0.0\n\nreplace {GO_CLIENT} => .\n"
 QUICK_JVM = ["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-XX:-UsePerfData"]
 
 

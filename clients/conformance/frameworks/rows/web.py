@@ -52,7 +52,7 @@ class Django(Handler):
         assert payments == sum(trial.results), f"lost work: {sum(trial.results)} payments succeeded, {payments} remain"
         assert "non_atomic_requests" not in trial.log(), "the client warns of the recipe"
 
-    def _connect(self, trial: Trial) -> "psycopg.Connection[tuple[int]]":
+    def _connect(self, trial: Trial) -> psycopg.Connection[tuple[int]]:
         return psycopg.connect(host="127.0.0.1", port=trial.environment["PGPORT"], user="app", dbname="postgres")
 
 

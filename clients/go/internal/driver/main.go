@@ -66,15 +66,13 @@ func serveCommands(root context.Context, calls *sync.WaitGroup) {
 		}
 		var ctx context.Context
 		ctx, cancels[c.id] = context.WithCancel(root)
-		calls.Add(1)
-		go func() {
-			defer calls.Done()
+		calls.Go(func() {
 			err := c.run(ctx)
 			if errors.Is(err, holdfast.ErrRefused) {
 				c.log("refusal", url.QueryEscape(err.Error()))
 			}
 			c.log("result", outcomeName(err))
-		}()
+		})
 	}
 	os.Exit(0)
 }

@@ -3,6 +3,7 @@ package inspect
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strconv"
 	"time"
 
@@ -86,8 +87,7 @@ func termRows(lock cluster.Lock, terms []rules.TermWithGap, now time.Time) [][]s
 	if lock.IsMultiCluster() {
 		rows[0][3] = "CLUSTER"
 	}
-	for i := len(terms) - 1; i >= 0; i-- {
-		term := terms[i]
+	for _, term := range slices.Backward(terms) {
 		from, held, ended := formatTermColumns(term, now)
 		slot := ""
 		if term.Slot != nil && !lock.IsSharded() {

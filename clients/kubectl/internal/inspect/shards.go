@@ -67,8 +67,7 @@ func shardDetailRows(snapshot rules.LockSnapshot, assessment rules.Assessment) (
 // has its own.
 func shardMoveRows(moves []rules.ShardMove, now time.Time) [][]string {
 	rows := [][]string{{"FROM (" + now.Format("MST") + ")", "SHARDS", "HOLDER", "HELD THEM", "NOBODY BEFORE", "ENDED"}}
-	for i := len(moves) - 1; i >= 0; i-- {
-		move := moves[i]
+	for _, move := range slices.Backward(moves) {
 		from, held, ended := formatTermColumns(move.TermWithGap, now)
 		rows = append(rows, []string{from, rules.FormatRanges(move.Shards), move.Pod, held, formatTimeWithoutHolder(move.TermWithGap), ended})
 	}

@@ -7,8 +7,6 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"holdfast.dev/kubectl-holdfast/internal/cluster"
 )
 
 func TestRangesCanBeReadBackAndAreShortest(t *testing.T) {
@@ -17,7 +15,7 @@ func TestRangesCanBeReadBackAndAreShortest(t *testing.T) {
 		numbers := random.Perm(64)[:1+random.Intn(64)]
 		slices.Sort(numbers)
 		var read []int
-		for _, part := range strings.Split(FormatRanges(numbers), ", ") {
+		for part := range strings.SplitSeq(FormatRanges(numbers), ", ") {
 			ends := strings.Split(part, "-")
 			first, _ := strconv.Atoi(ends[0])
 			last, _ := strconv.Atoi(ends[len(ends)-1])
@@ -39,7 +37,7 @@ func TestEachTurnIsInOneMoveOfItsPod(t *testing.T) {
 		want, got := map[string]int{}, map[string]int{}
 		for range random.Intn(80) {
 			pod, shard := string(rune('a'+random.Intn(3))), random.Intn(16)
-			terms = append(terms, TermWithGap{Term: cluster.Term{Pod: pod, Slot: &shard, Since: time.Unix(random.Int63n(10), 0)}})
+			terms = append(terms, TermWithGap{Pod: pod, Slot: &shard, Since: time.Unix(random.Int63n(10), 0)})
 			want[pod+strconv.Itoa(shard)]++
 		}
 		for _, move := range GroupShardMoves(terms) {

@@ -59,7 +59,7 @@ func TestASilentWatchResumesOnANewConnectionWithoutAList(t *testing.T) {
 			defer server.Close()
 			ctx, stop := context.WithTimeout(t.Context(), 2*time.Minute)
 			defer stop()
-			api, err := cluster.Connect(ctx, &rest.Config{Host: server.URL, TLSClientConfig: rest.TLSClientConfig{Insecure: true}})
+			api, err := cluster.Connect(ctx, &rest.Config{Host: server.URL, Insecure: true})
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -51,15 +51,13 @@ func inParallel[T any](ctx context.Context, limit int, items []T, work func(cont
 		if inner.Err() != nil {
 			break
 		}
-		running.Add(1)
-		go func() {
-			defer running.Done()
+		running.Go(func() {
 			if err := work(inner, item); err != nil && !errors.Is(err, context.Canceled) {
 				errs[i] = err
 				stop()
 			}
 			<-semaphore
-		}()
+		})
 	}
 	running.Wait()
 	if err := errors.Join(errs...); err != nil {

@@ -33,7 +33,7 @@ class EndCallbacks:
                 job = functools.partial(self._invoke, self._pending.pop(0))
                 try:
                     self._callback_running_checks.append(self._runtime.start(job))
-                except RuntimeError:  # Python 3.12 refuses to start a thread during interpreter shutdown.
+                except RuntimeError:  # Python refuses to start a thread during interpreter shutdown.
                     run_blocking(job())
             return any(is_running() for is_running in self._callback_running_checks)
 

@@ -1,7 +1,7 @@
 import asyncio
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Iterator
 from contextlib import AbstractContextManager, asynccontextmanager, contextmanager, nullcontext, suppress
-from typing import NoReturn, TypeVar
+from typing import NoReturn
 
 from ._clock import Duration
 from ._errors import HoldfastError, LeaseLostError
@@ -15,9 +15,6 @@ from ._sidecar import Sidecar
 from ._term import Term
 from ._work import lock_context_manager, require_synchronous_function
 from ._worker import new_worker
-
-T = TypeVar("T")
-K = TypeVar("K", bound=Key)
 
 
 class Client:
@@ -67,7 +64,7 @@ class Client:
             yield lease_of(term, lock, name)
 
     @lock_context_manager
-    def keys(self, lock: str, keys: Iterable[K], *, wait: Duration = 0) -> Iterator[dict[K, Lease]]:
+    def keys[K: Key](self, lock: str, keys: Iterable[K], *, wait: Duration = 0) -> Iterator[dict[K, Lease]]:
         """Like ``key``, but acquires 1 to 16 keys, either all of them or none.
 
         Such calls never deadlock, whatever the order of their keys. To take over keys from a crashed holder, set
@@ -120,7 +117,7 @@ class Client:
             with _hold_term(term), warn_on_early_return(worker, term):
                 yield lease_of(term, lock)
 
-    def lead(self, lock: str, work: Callable[[Lease], T]) -> T:
+    def lead[T](self, lock: str, work: Callable[[Lease], T]) -> T:
         """Runs work each time this call becomes the leader, and campaigns again after each ``LeaseLostError``.
 
         If the work returns or raises another exception while it still leads, this resigns and passes that outcome on.
@@ -197,7 +194,7 @@ class AsyncClient:
             yield lease_of(term, lock, name)
 
     @asynccontextmanager
-    async def keys(self, lock: str, keys: Iterable[K], *, wait: Duration = 0) -> AsyncIterator[dict[K, Lease]]:
+    async def keys[K: Key](self, lock: str, keys: Iterable[K], *, wait: Duration = 0) -> AsyncIterator[dict[K, Lease]]:
         """Holds several keys, as ``Client.keys`` does."""
         names = _key_names(keys)
         async with _hold_term_async(await KeyCall(self._sidecar, lock, [*names.values()], wait).acquire()) as term:
@@ -221,7 +218,7 @@ class AsyncClient:
                 with warn_on_early_return(worker, term):
                     yield lease_of(term, lock)
 
-    async def lead(self, lock: str, work: Callable[[Lease], Awaitable[T]]) -> T:
+    async def lead[T](self, lock: str, work: Callable[[Lease], Awaitable[T]]) -> T:
         """Runs work whenever this pod leads, as ``Client.lead`` does."""
         with campaign(self._sidecar, lock) as worker:
             while True:
@@ -248,7 +245,7 @@ class AsyncClient:
             await ShardRunner(worker, run_round).run()
 
 
-def _key_names(keys: Iterable[K]) -> dict[K, str]:
+def _key_names[K: Key](keys: Iterable[K]) -> dict[K, str]:
     if isinstance(keys, str | bytes) or not isinstance(keys, Iterable):
         raise HoldfastError(f"keys is {keys!r}; pass a list of keys")
     return {key: key_name(key) for key in keys}

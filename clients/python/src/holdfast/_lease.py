@@ -1,15 +1,11 @@
 import asyncio
 from collections.abc import Callable
 from dataclasses import dataclass, field
-from typing import ParamSpec, TypeVar
 
 from ._clock import Duration, to_seconds
 from ._errors import HoldfastError
 from ._formats import Key, fence_name, shard_of
 from ._term import Term
-
-P = ParamSpec("P")
-T = TypeVar("T")
 
 
 @dataclass(frozen=True)
@@ -49,7 +45,7 @@ class Lease:
         self._term.sleep(to_seconds("seconds", seconds))
         self.check()
 
-    async def to_thread(self, step: Callable[P, T], /, *args: P.args, **kwargs: P.kwargs) -> T:
+    async def to_thread[**P, T](self, step: Callable[P, T], /, *args: P.args, **kwargs: P.kwargs) -> T:
         """Runs a blocking function like ``asyncio.to_thread``, and keeps the lock until that function has returned.
 
         A cancellation or a timeout only interrupts the ``await``, not the thread. The ``async with`` block then waits

@@ -20,7 +20,7 @@ def log_and_exit(message: str) -> NoReturn:
         thread = threading.Thread(target=_log, args=[message], name="holdfast", daemon=True)
         try:
             thread.start()
-        except RuntimeError:  # Python 3.12 refuses to start a thread during interpreter shutdown.
+        except RuntimeError:  # Python refuses to start a thread during interpreter shutdown.
             _write_to_standard_error(message)
         else:
             thread.join(_LOG_TIMEOUT)

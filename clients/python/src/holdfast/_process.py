@@ -22,7 +22,7 @@ _POLL_BATCHING_DELAY = 0.005
 
 # The batchers, by sidecar URL and event loop (None for threads). Each loop has its own, so that a blocked loop does not
 # delay the polls of others.
-_batchers: dict[tuple[str, object], "PollBatcher"] = {}
+_batchers: dict[tuple[str, object], PollBatcher] = {}
 after_fork(_batchers.clear)
 
 
@@ -57,7 +57,7 @@ class PollBatcher:
         self._poll_added = sidecar.runtime.new_event()
 
     @staticmethod
-    def get_or_create(sidecar: Sidecar) -> "PollBatcher":
+    def get_or_create(sidecar: Sidecar) -> PollBatcher:
         key = (sidecar.url, asyncio.get_running_loop() if isinstance(sidecar.runtime, AsyncioRuntime) else None)
         return _batchers.setdefault(key, PollBatcher(sidecar, key))
 

@@ -99,7 +99,7 @@ class KeyQueue:
     exception is "probe", whose single queue serves all keys.
     """
 
-    def __init__(self, initial_permits: int, max_permits: int, borrowed_by_queue: "dict[KeyQueue, int]") -> None:
+    def __init__(self, initial_permits: int, max_permits: int, borrowed_by_queue: dict[KeyQueue, int]) -> None:
         self.last_refusal: FailedOutcome | None = None
         self.last_failure: FailedOutcome | None = None
         self._initial_permits = initial_permits

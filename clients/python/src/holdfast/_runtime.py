@@ -10,12 +10,11 @@ import inspect
 import socket
 import threading
 from collections.abc import Callable, Coroutine
-from typing import Any, TypeVar, cast
+from typing import Any, cast
 
 from ._clock import now
 from ._fork import after_fork
 
-T = TypeVar("T")
 # A background activity, which a runtime runs in a thread or in a task.
 Job = Callable[[], Coroutine[Any, Any, object]]
 
@@ -31,7 +30,7 @@ class ConnectionFailure(Exception):
         self.reason = reason
 
 
-def call_wrapping_socket_errors(call: Callable[..., T], *args: object) -> T:
+def call_wrapping_socket_errors[T](call: Callable[..., T], *args: object) -> T:
     """Calls a socket function and wraps its errors in ``ConnectionFailure``. Errors from signal handlers propagate."""
     try:
         return call(*args)
@@ -68,7 +67,7 @@ class Wakeup:
 Event = Wakeup | asyncio.Event
 
 
-def run_blocking(coroutine: Coroutine[Any, Any, T]) -> T:
+def run_blocking[T](coroutine: Coroutine[Any, Any, T]) -> T:
     """Runs a coroutine that never suspends, as under ``ThreadRuntime``, and returns its result."""
     try:
         coroutine.send(None)

@@ -10,20 +10,15 @@ import asyncio
 import concurrent.futures
 import functools
 import gc
-import itertools
 import sys
 import threading
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Iterable, Iterator
 from contextvars import Context
 from types import BuiltinMethodType, FrameType
 from typing import Any, NamedTuple
 
 EXECUTOR_MODULE = "concurrent.futures.thread"
 Future = asyncio.Future[Any]
-
-
-class GcImminentError(Exception):
-    """Other threads' stacks cannot be read safely now, because doing so could trigger a garbage collection."""
 
 
 class ThreadCall(NamedTuple):
@@ -38,14 +33,15 @@ class ThreadCall(NamedTuple):
 
 def busy_threads() -> dict[int, ThreadCall]:
     """Returns the call that each thread is running, by thread ID. Omits the current thread and idle pool threads."""
-    top_frames, calls = _read_without_gc(threading.active_count() + 50, sys._current_frames), {}
+    top_frames, calls = sys._current_frames(), {}
     top_frames.pop(threading.get_ident(), None)
-    for ident, frame in top_frames.items():
+    for ident, top_frame in top_frames.items():
         stack = []
+        frame: FrameType | None = top_frame
         while frame:
             if (module := str(frame.f_globals.get("__name__"))) != "threading":
                 stack.append((module, frame))
-            frame = _read_without_gc(1, getattr, frame, "f_back")
+            frame = frame.f_back
         modules = [module for module, _ in stack]
         inner = next((module for module in modules if module != "queue"), "")
         is_idle = inner == EXECUTOR_MODULE or (inner.startswith("anyio") and "queue" in modules)
@@ -54,30 +50,12 @@ def busy_threads() -> dict[int, ThreadCall]:
     return calls
 
 
-def _read_without_gc(new_objects: int, read: Callable[..., Any], *args: object) -> Any:
-    """Calls ``read``, which allocates up to ``new_objects`` objects, without triggering a garbage collection.
-
-    Python 3.11 can deadlock or crash if a collection starts while it creates an object for another thread's frame.
-    Raises ``GcImminentError`` if a collection stays imminent.
-    """
-    threshold = gc.get_threshold()[0]
-    if sys.version_info >= (3, 12) or not gc.isenabled() or not threshold:
-        return read(*args)
-    # Read gc.get_count through an iterator instead of calling it. Python can switch threads after a call, but not after
-    # an iterator step, so no other thread can allocate objects between this check and the read.
-    for count, _, _ in itertools.islice(iter(gc.get_count, None), 3):
-        if count + 1 + new_objects < threshold:
-            return read(*args)
-        gc.collect(0)  # A collection is nearly due, so run it now.
-    raise GcImminentError
-
-
 def _describe_stack(stack: list[tuple[str, FrameType]]) -> ThreadCall:
     values: list[object] = []
     for module, frame in stack:
         names = {"self", "context"}.intersection(frame.f_code.co_varnames + frame.f_code.co_freevars)
         if names and module.startswith((EXECUTOR_MODULE, "anyio", "asgiref")):
-            variables = _read_without_gc(1, getattr, frame, "f_locals")
+            variables = frame.f_locals
             values += map(variables.get, ("context", "func", "future"))
             if hasattr(work_item := variables.get("self"), "future"):
                 values += getattr(work_item, "__dict__", {}).copy().values()
@@ -101,9 +79,7 @@ def describe_call(values: list[object], *, is_pool: bool) -> ThreadCall:
 def _find_receiver_of_bound_method(value: object) -> object:
     """Returns the object behind a bound built-in method such as ``Context.run``, looking inside partials and tuples."""
     if type(value) is tuple and value:
-        return _find_receiver_of_bound_method(
-            value[0]
-        )  # Since Python 3.14, an executor stores a function and its arguments as a tuple.
+        return _find_receiver_of_bound_method(value[0])  # An executor stores a function and its arguments as a tuple.
     if type(value) is functools.partial:
         return _find_receiver_of_bound_method(value.func)
     return value.__self__ if type(value) is BuiltinMethodType else value

@@ -26,7 +26,7 @@ _CANCELLATION_GRACE_PERIOD = 0.1
 _MIN_KEY_RELEASE_TIMEOUT = 0.2
 
 # The unreleased terms whose overrun would exit the process.
-_terms_that_exit_on_overrun: set["Term"] = set()
+_terms_that_exit_on_overrun: set[Term] = set()
 after_fork(_terms_that_exit_on_overrun.clear)
 
 
@@ -378,7 +378,7 @@ class Term:
                     return response.status < 300
                 await self._sidecar.sleep(RETRY_DELAY)
         # If interrupted, for example by a signal handler, send the release once more in the background.
-        except (Exception, asyncio.CancelledError, KeyboardInterrupt, SystemExit):
+        except Exception, asyncio.CancelledError, KeyboardInterrupt, SystemExit:
             self._sidecar.runtime.start(lambda: self._sidecar.send(request))
             raise
         return False

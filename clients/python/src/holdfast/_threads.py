@@ -3,9 +3,9 @@
 Async work runs its blocking calls in threads. Cancelling the ``await`` of such a call does not stop its thread.
 """
 
+import asyncio
 import contextlib
 import enum
-import gc
 import sys
 import threading
 import weakref
@@ -14,11 +14,11 @@ from contextvars import Context, ContextVar
 
 from . import _heap, _stacks
 from ._clock import now
-from ._stacks import Future, GcImminentError, ThreadCall, callback_contexts, has_no_awaiting_task
+from ._stacks import Future, ThreadCall, callback_contexts, has_no_awaiting_task
 
 # The WorkThreadTracker of each ``with`` block that holds a lock and encloses the current code. Tasks inherit this
 # variable, and most APIs that run a call in a thread copy it.
-_enclosing_trackers: ContextVar[tuple["WorkThreadTracker", ...]] = ContextVar("holdfast_threads", default=())
+_enclosing_trackers: ContextVar[tuple[WorkThreadTracker, ...]] = ContextVar("holdfast_threads", default=())
 
 # When each cancelled run_in_executor call was first seen. Such a call cannot belong to work that started after that
 # time.
@@ -76,10 +76,7 @@ class WorkThreadTracker:
             return LeftoverWork.NONE
         if now() < self._next_search_at:
             return self._last_result
-        try:
-            calls = self.busy_threads()
-        except GcImminentError:
-            return self._last_result
+        calls = self.busy_threads()
         self._validity_reader_thread_ids.intersection_update(calls)
         # Remember which thread pool calls are running at the first search, just after the work has ended. A call that
         # starts later comes from a task that outlives the work, so it does not count as part of the work.
@@ -95,13 +92,12 @@ class WorkThreadTracker:
         """Returns whether a thread is known to run a call of the work, as of the last ``find_leftover_work``."""
         return bool(self.to_thread_call_thread_ids) or self._last_result is LeftoverWork.CONFIRMED
 
-    def is_task_of_work(self, task: object) -> bool:
+    def is_task_of_work(self, task: asyncio.Task[object] | None) -> bool:
         """Returns whether this is the work's task, or a task that the work has started."""
-        # Task.get_context needs Python 3.12.
-        return self._is_any_context_from_work([each for each in gc.get_referents(task) if isinstance(each, Context)])
+        return task is not None and self._is_any_context_from_work([task.get_context()])
 
     def busy_threads(self) -> dict[int, ThreadCall]:
-        if getattr(sys, "_is_gil_enabled", lambda: True)():
+        if sys._is_gil_enabled():
             return _stacks.busy_threads()
         started_at = now()
         calls = _heap.busy_threads(

@@ -8,19 +8,14 @@ import functools
 import inspect
 from collections.abc import Callable, Iterator
 from types import TracebackType
-from typing import Generic, ParamSpec, TypeVar
 
 from ._errors import HoldfastError
-
-P = ParamSpec("P")
-T = TypeVar("T")
-R = TypeVar("R")
 
 _COROUTINE_ERROR_MESSAGE = "the work is a coroutine function, which Client would never run; use AsyncClient"
 _GENERATOR_ERROR_MESSAGE = "the work is a generator, whose body would run after the release; use a with block inside it"
 
 
-def require_synchronous_function(work: Callable[P, R]) -> Callable[P, R]:
+def require_synchronous_function[**P, R](work: Callable[P, R]) -> Callable[P, R]:
     """Raises ``HoldfastError`` if ``work`` is a coroutine or generator function, and otherwise returns a wrapper.
 
     The wrapper also checks the result, because a lambda or a decorator can hide the kind of the function.
@@ -43,7 +38,7 @@ def require_synchronous_function(work: Callable[P, R]) -> Callable[P, R]:
     return run
 
 
-class LockContextManager(Generic[T]):
+class LockContextManager[T]:
     """Holds a lock during a ``with`` block or, when used as a decorator, during each call of a plain function."""
 
     def __init__(self, create: Callable[[], contextlib.AbstractContextManager[T]]) -> None:
@@ -58,7 +53,7 @@ class LockContextManager(Generic[T]):
     ) -> bool | None:
         return self._manager.__exit__(kind, error, traceback)
 
-    def __call__(self, work: Callable[P, R]) -> Callable[P, R]:
+    def __call__[**P, R](self, work: Callable[P, R]) -> Callable[P, R]:
         run = require_synchronous_function(work)
 
         @functools.wraps(work)
@@ -69,7 +64,7 @@ class LockContextManager(Generic[T]):
         return guarded
 
 
-def lock_context_manager(method: Callable[P, Iterator[T]]) -> Callable[P, LockContextManager[T]]:
+def lock_context_manager[**P, T](method: Callable[P, Iterator[T]]) -> Callable[P, LockContextManager[T]]:
     """Like ``contextlib.contextmanager``, but the result refuses to decorate coroutine and generator functions."""
     manager = contextlib.contextmanager(method)
 

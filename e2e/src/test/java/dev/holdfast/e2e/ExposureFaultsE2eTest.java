@@ -26,7 +26,7 @@ import org.junit.jupiter.api.io.TempDir;
  * and names the cause. Healthy workloads raise no alarm. The scenes mostly wait, so they all run at the same time.
  */
 @OnCluster
-@EnabledIf(value = "dev.holdfast.e2e.Plugin#canBeBuilt", disabledReason = "needs Go 1.26 or later on the PATH")
+@EnabledIf(value = "dev.holdfast.e2e.Plugin#canBeBuilt", disabledReason = "needs Go 1.27 or later on the PATH")
 @TestInstance(Lifecycle.PER_CLASS)
 @Tag("slice-traffic")
 class ExposureFaultsE2eTest {

@@ -206,7 +206,7 @@ class UpgradesE2eTest {
 
     @Test
     @Order(2)
-    @EnabledIf(value = "dev.holdfast.e2e.Plugin#canBeBuilt", disabledReason = "needs Go 1.26 or later on the PATH")
+    @EnabledIf(value = "dev.holdfast.e2e.Plugin#canBeBuilt", disabledReason = "needs Go 1.27 or later on the PATH")
     void releasedSidecarsObeyAPause(@TempDir Path scratch) {
         Workers workers = workloads.getFirst();
         assertThat(workers.pods()).allMatch(older.runsIn());
@@ -366,7 +366,7 @@ class UpgradesE2eTest {
     @Test
     @Order(10)
     @Tag("slice-upgrades")
-    @EnabledIf(value = "dev.holdfast.e2e.Plugin#canBeBuilt", disabledReason = "needs Go 1.26 or later on the PATH")
+    @EnabledIf(value = "dev.holdfast.e2e.Plugin#canBeBuilt", disabledReason = "needs Go 1.27 or later on the PATH")
     void pluginUpgradesTheReleasedSidecarsAndRollsAllBack(@TempDir Path scratch) {
         Plugin plugin = Plugin.build(scratch, installation, kube);
         handOverTo(older);

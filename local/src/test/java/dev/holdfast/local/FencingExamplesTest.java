@@ -173,7 +173,7 @@ class FencingExamplesTest {
     }
 
     private URI startHttpResource() throws Exception {
-        assumeTrue(Executables.has("python3"), "install Python 3.8 or later as python3");
+        assumeTrue(Executables.has("python3"), "install Python 3.15 or later as python3");
         int port = new Ports().allocate();
         var program = FOLDER.resolve("checker.py").toRealPath().toString();
         var file = scratch.resolve("resource.db").toString();

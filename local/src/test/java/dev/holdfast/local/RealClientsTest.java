@@ -265,7 +265,7 @@ class RealClientsTest {
                 run(EVENT_SOURCE, "-e", "if (!globalThis.EventSource) process.exit(1)")
                                 .code()
                         == 0,
-                "install Node 20.18, or 22.3 or later, which have --experimental-eventsource");
+                "install Node 26 or later, which has --experimental-eventsource");
     }
 
     private static CommandResult run(List<String> program, String... arguments) {
