@@ -269,8 +269,8 @@ def rename_futures(monkeypatch):
 
 
 def rename_all_variables(monkeypatch):
-    read = holdfast._stacks._read_without_gc
-    monkeypatch.setattr("holdfast._stacks._read_without_gc", lambda *args: {} if "f_locals" in args else read(*args))
+    describe = holdfast._stacks.describe_call
+    monkeypatch.setattr("holdfast._stacks.describe_call", lambda _, is_pool: describe([], is_pool=is_pool))
     monkeypatch.setattr("holdfast._heap._work_item_values", lambda _: [])
 
 
