@@ -64,6 +64,7 @@ class OverrunTest extends Scenarios {
     void workThatReturnsInTimeSurvivesALongOutageOfRedis() {
         Duration outage = SampleSize.of(LEASE.multipliedBy(3), Duration.ofMinutes(3));
         bed.run(each -> {
+            leadOnceInB(each); // Either pod can get the lock after the outage.
             List<Holder> holders = List.of(holder(each, "leader", "300"), holder(each, "shards", "keyed"));
 
             bed.injectRecoverableFault(() -> {
