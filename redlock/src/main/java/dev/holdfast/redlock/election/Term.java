@@ -55,9 +55,9 @@ final class Term {
     private Optional<Tick> workerReservedAt = Optional.empty();
 
     /** The longest-lasting validity that a caller other than the worker may rely on; null if there is none. */
-    private @Nullable GrantedValidity grantToOtherCallers;
+    private @Nullable LongestGrant grantToOtherCallers;
 
-    private record GrantedValidity(Tick at, Duration validFor) {}
+    private record LongestGrant(Tick at, Duration validFor) {}
 
     private Term(Lease lease, Instant since, int shardCount) {
         this.shardCount = shardCount;
@@ -135,7 +135,7 @@ final class Term {
 
     private void recordGrantToOtherCallers(Duration validFor, Tick now) {
         if (validFor.compareTo(remainingValidityOfOtherCallers(now)) > 0) {
-            grantToOtherCallers = new GrantedValidity(now, validFor);
+            grantToOtherCallers = new LongestGrant(now, validFor);
         }
     }
 
