@@ -97,9 +97,9 @@ func refusedPods(t *testing.T, _ string) string {
 // troubleScenarios maps the symptoms, headings and reasons of the troubleshooting page to their scenarios.
 // Entries that share a scenario are separated by |.
 var troubleScenarios = map[string]troubleScenario{
-	"Pods or locks are refused.": {true, refusedPods},
-	"check the webhook":          responseScenario("create*", badRequest(`failed calling webhook "inject.holdfast.dev"`), "does not give a new pod"),
-	"A pod stays in `Init`.":     waitingSidecarScenario("no quorum", "PodInitializing", "1 of 3 Redis nodes vote"),
+	"Pods or locks are refused.":                                {true, refusedPods},
+	"check the webhook":                                         responseScenario("create*", badRequest(`failed calling webhook "inject.holdfast.dev"`), "does not give a new pod"),
+	"A pod stays in `Init`.":                                    waitingSidecarScenario("no quorum", "PodInitializing", "1 of 3 Redis nodes vote"),
 	"A Job's pod stays in `Init` after a crash of its sidecar.": waitingSidecarScenario("no pods", "CrashLoopBackOff", "a port of its sidecar is in use"),
 	"`holdfast-wait` exits with code 2.":                        exampleScenario(true, "an init container keeps ending", "keeps ending"),
 	"`Init:ImagePullBackOff`":                                   waitingSidecarScenario("no pods", "ImagePullBackOff", "cannot be pulled"),
