@@ -57,7 +57,7 @@ func (r *Report) endpointsWithoutReadinessProbe(lock cluster.Lock) (endpoints []
 			continue
 		}
 		for _, port := range lock.Spec.Exposure.Service.Ports {
-			number := pod.PortNumber(cmp.Or(port.TargetPort, intstr.FromInt(port.Port)))
+			number := pod.PortNumber(cmp.Or(port.TargetPort, intstr.FromInt32(int32(port.Port))))
 			if number != 0 && !pod.HasReadinessProbeOn(number) {
 				isHTTP := slices.Contains([]string{port.Name, port.TargetPort.StrVal}, "http")
 				endpoints = append(endpoints, endpoint{lock, pod, number, isHTTP})
