@@ -192,7 +192,7 @@ export function manyLocks() {
     const isSick = i % 101 === 17;
     /** @type {ShortTerm[]} */
     const turns = [];
-    for (let from = 1500; ; ) {
+    for (let from = 1500; ;) {
       const until = from - 120 - random(700);
       const pod = pods[turns.length % 3];
       if (until < 120) {
