@@ -125,7 +125,8 @@ final class InnoDbServer implements AutoCloseable {
     }
 
     private String url(String database) {
-        return "jdbc:%s://127.0.0.1:%d/%s?user=root".formatted(kind.driver, port, database);
+        String withoutTls = kind == Kind.MARIADB ? "&sslMode=disable" : "";
+        return "jdbc:%s://127.0.0.1:%d/%s?user=root%s".formatted(kind.driver, port, database, withoutTls);
     }
 
     /** Ends the server and all connections, and deletes its data. */
