@@ -29,9 +29,9 @@ func floorMod(number int64, divisor int) int {
 
 // keyName validates a key and returns the name to send to the sidecar: the key itself, or its hash if it exceeds the
 // length limit of published sidecar versions.
-func keyName(key string) (string, error) {
+func keyName(lock, key string) (string, error) {
 	if key == "" || !utf8.ValidString(key) {
-		return "", fmt.Errorf("%w: the key is %q; use a text in UTF-8 that is not empty", ErrRefused, key)
+		return "", fmt.Errorf("%w: the key of the lock %q is %.256q; use a text in UTF-8 that is not empty", ErrRefused, lock, key)
 	}
 	return keyname.Of(key), nil
 }

@@ -27,7 +27,7 @@ func TestFormatsMatchTheVectors(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, v := range vectors.Keys {
-		if name, _ := keyName(v.Key); name != v.Name || fenceName("orders", name, 0) != v.Fence {
+		if name, _ := keyName("orders", v.Key); name != v.Name || fenceName("orders", name, 0) != v.Fence {
 			t.Errorf("%q has the name %q and the fence %q", v.Key, name, fenceName("orders", name, 0))
 		}
 		for of, want := range v.Shards {
@@ -50,7 +50,7 @@ func TestFormatsMatchTheVectors(t *testing.T) {
 
 func TestKeysThatAreNoTextAreRefused(t *testing.T) {
 	for _, key := range []string{"", "\xff"} {
-		if _, err := keyName(key); !errors.Is(err, ErrRefused) {
+		if _, err := keyName("orders", key); !errors.Is(err, ErrRefused) {
 			t.Errorf("keyName(%q) = %v", key, err)
 		}
 	}

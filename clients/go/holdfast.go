@@ -14,10 +14,11 @@ import (
 
 // The errors that a [Client] returns. They may be wrapped, so test for them with [errors.Is].
 var (
-	// ErrHeld means that another caller held the key for the whole wait, or at the time of a [Client.TryWithKey] call.
-	// The work has not run.
+	// ErrHeld means that a live caller held the key at the end of the wait, or at the time of a [Client.TryWithKey]
+	// call. The work has not run.
 	ErrHeld = errors.New("holdfast: another caller holds the key")
-	// ErrLost means that the lease was lost before the work finished. Another pod may do the same work.
+	// ErrLost means that the lease was lost before the work finished. Another pod may do the same work. The message says
+	// if the lock's maxHold or a revocation ended the lease of a key.
 	ErrLost = errors.New("holdfast: the lease was lost")
 	// ErrUnavailable means that the sidecar was unreachable or had no Redis quorum for ten seconds, or for the call's
 	// wait time if that is longer. The work has not run.
@@ -25,8 +26,9 @@ var (
 	// ErrNested means that the caller is already running work under the same key, Leader lock or Shards lock. Locks are
 	// not reentrant.
 	//
-	// To let a detached goroutine wait for the key that the work holds, give it a context that is not derived from the
-	// work's context. [context.WithoutCancel] is not enough, because it keeps the values that record the held keys.
+	// A call for a key gets this error if it runs on the goroutine of the work that holds the key, or has that work's
+	// context, even if the lock allows several holders. Any other call waits, such as that of a detached goroutine with
+	// [context.WithoutCancel].
 	ErrNested = errors.New("holdfast: the lock is not reentrant")
 	// ErrRefused means that the call is invalid, for example because the pod has no such lock. A retry does not help.
 	ErrRefused = errors.New("holdfast: the call was refused")

@@ -33,7 +33,12 @@ var pidHeader = http.Header{"Holdfast-Pid": {strconv.Itoa(os.Getpid())}}
 // An Option changes how keys are acquired.
 type Option func(*keyRequest)
 
-// Wait sets how long to wait while another caller holds a key. A duration of zero or less is the same as no Wait.
+// Wait sets how long to wait while a live caller holds a key. A duration of zero or less is the same as no Wait. The
+// call keeps its place among the waiting calls, however long it waits.
+//
+// If the holder's lease is overdue when the wait ends, the call continues until it is certain that the holder is gone,
+// and then acquires the key. That takes up to one lease duration plus the lock's lockDelay. Only the context limits the
+// whole call.
 //
 // Without Wait, [Client.WithKey] waits only to find out whether the holder is alive. It returns [ErrHeld] when the
 // holder renews its lease, which takes a third of the lease at most. It acquires the key if the holder releases it or
@@ -74,11 +79,12 @@ func KeepFor(duration time.Duration) Option {
 // If the work must never run twice, record that it is done in the same transaction as its results. The errors are those
 // of [Client.WithKey], without [ErrHeld].
 func (c *Client) Once(ctx context.Context, lock, key string, keepFor time.Duration, work func(context.Context, Lease) error) (hasRun bool, err error) {
+	firstSentAt := new(time.Duration)
 	for ; ; sleep(ctx, 2*retryDelay, nil) {
 		err := c.WithKey(ctx, lock, key, func(ctx context.Context, lease Lease) error {
 			hasRun = true
 			return work(ctx, lease)
-		}, KeepFor(keepFor), func(r *keyRequest) { r.isOnce = true })
+		}, KeepFor(keepFor), func(r *keyRequest) { r.isOnce, r.firstSentAt = true, firstSentAt })
 		if hasRun || !errors.Is(err, ErrHeld) {
 			return hasRun, err
 		}
@@ -98,14 +104,18 @@ var errHeldByKeepFor = fmt.Errorf("%w", ErrHeld)
 // returns the error of the work, the cause of ctx, or one of this package's errors. To skip a job that another process
 // has already run, use [Client.Once] instead.
 //
-// Pass the work's context to nested calls, so that a call for the same key returns [ErrNested]. Begin and commit
-// transactions inside the work. A transaction that began earlier commits after the key is released.
+// Cancelling ctx ends the wait and also cancels the work's context. To let the work finish in a graceful shutdown, do
+// not pass a context that SIGTERM cancels. The key is renewed until the work returns.
+//
+// A call for the same key from inside the work returns [ErrNested]. Begin and commit transactions inside the work. A
+// transaction that began earlier commits after the key is released.
 func (c *Client) WithKey(ctx context.Context, lock, key string, work func(context.Context, Lease) error, options ...Option) error {
-	name, err := keyName(key)
+	name, err := keyName(lock, key)
 	if err != nil {
 		return err
 	}
-	k := keyRequest{path: lockPath(lock) + "/keys/" + url.PathEscape(name) + "/acquire"}
+	// PathEscape keeps a plus sign, which other encoders write for a space.
+	k := keyRequest{path: lockPath(lock) + "/keys/" + strings.ReplaceAll(url.PathEscape(name), "+", "%2B") + "/acquire"}
 	return c.runWithKeys(ctx, lock, []string{name}, k, options, func(ctx context.Context, t *term, r response) error {
 		return work(ctx, t.newLease(lock, name, r.Slot, r.FencingToken))
 	})
@@ -121,20 +131,21 @@ func (c *Client) TryWithKey(ctx context.Context, lock, key string, work func(con
 }
 
 // WithKeys is like [Client.WithKey], but acquires 1 to 16 keys, either all of them or none. The work gets a lease for
-// each key. Such calls never deadlock, whatever the order of their keys. To take over keys from a crashed holder, pass
-// a [Wait] that is longer than the lease duration.
+// each key. Such calls never deadlock, whatever the order of their keys.
 func (c *Client) WithKeys(ctx context.Context, lock string, keys []string, work func(context.Context, map[string]Lease) error, options ...Option) error {
 	names := make([]string, len(keys))
 	for i, key := range keys {
 		var err error
-		if names[i], err = keyName(key); err != nil {
+		if names[i], err = keyName(lock, key); err != nil {
 			return err
 		}
 	}
 	k := keyRequest{path: lockPath(lock) + "/acquire", Keys: slices.Clone(names)}
 	slices.Sort(k.Keys)
-	k.Keys = slices.Compact(k.Keys)
-	return c.runWithKeys(ctx, lock, names, k, options, func(ctx context.Context, t *term, r response) error {
+	if k.Keys = slices.Compact(k.Keys); len(k.Keys) == 0 || len(k.Keys) > maxKeysPerCall {
+		return fmt.Errorf("%w: the call names %d keys of the lock %q; use 1 to %d", ErrRefused, len(k.Keys), lock, maxKeysPerCall)
+	}
+	return c.runWithKeys(ctx, lock, k.Keys, k, options, func(ctx context.Context, t *term, r response) error {
 		leases := make(map[string]Lease, len(keys))
 		for i, key := range keys {
 			leases[key] = t.newLease(lock, names[i], 0, r.FencingTokens[names[i]])
@@ -143,40 +154,41 @@ func (c *Client) WithKeys(ctx context.Context, lock string, keys []string, work 
 	})
 }
 
-// A heldKeyContextKey is the context key under which a work's context stores the term of a lock key that it holds. It
-// is used to detect a nested call for the same key.
-type heldKeyContextKey struct{ url, lock, name string }
-
 // An innermostKeyContextKey is the context key under which a work's context stores the term of the innermost enclosing
 // WithKey or WithKeys call. It is used to detect that a caller already holds some key.
 type innermostKeyContextKey struct{ url string }
 
 // runWithKeys validates the options, acquires the keys, renews them while work runs, and releases them.
 func (c *Client) runWithKeys(ctx context.Context, lock string, names []string, k keyRequest, options []Option, work func(context.Context, *term, response) error) error {
-	for _, name := range names {
-		if outer, ok := ctx.Value(heldKeyContextKey{c.url, lock, name}).(*term); ok && outer.validFor() > 0 {
-			return fmt.Errorf("%w: the caller holds %s/%s; pass its lease to the inner work, or, for a goroutine that the work does not wait for, pass a Wait and a context from outside the work", ErrNested, lock, name)
-		}
+	k.lock, k.names, k.name = lock, names, lock+"/"+strings.Join(names, ",")
+	limiter := limiterFor(c.url)
+	if limiter.held.isNested(ctx, lock, names) {
+		return k.annotate(fmt.Errorf("%w: the caller holds the key; pass its lease to the inner work, or, for a goroutine that the work does not wait for, pass a Wait and context.WithoutCancel(ctx)", ErrNested))
 	}
+	k.firstSentAt = new(time.Duration)
 	for _, option := range options {
 		option(&k)
 	}
 	if k.keepFor != nil && (*k.keepFor < time.Second || *k.keepFor > maxKeepFor || k.Keys != nil) {
-		return fmt.Errorf("%w: keepFor is %v; use one second to 24 hours, and only one key", ErrRefused, *k.keepFor)
+		return k.annotate(fmt.Errorf("%w: keepFor is %v; use one second to 24 hours, and only one key", ErrRefused, *k.keepFor))
 	}
 	if k.isTryWithKey && k.maxWait > 0 {
-		return fmt.Errorf("%w: TryWithKey does not wait; remove Wait, or call WithKey", ErrRefused)
+		return k.annotate(fmt.Errorf("%w: TryWithKey does not wait; remove Wait, or call WithKey", ErrRefused))
 	}
-	k.name = lock + "/" + strings.Join(names, ",")
 	k.startedAt = clock.Now()
 	if outer, ok := ctx.Value(innermostKeyContextKey{c.url}).(*term); ok {
 		k.holdsOtherKey = outer.validFor() > 0
 	}
-	limiter := limiterFor(c.url)
 	o := limiter.acquire(ctx, k, c.acquireWithRetries)
 	if o.err != nil {
 		limiter.warnIfWaitConsumedDeadline(ctx, k, o)
-		return o.err
+		if ctx.Err() != nil && errors.Is(o.err, context.Cause(ctx)) {
+			return o.err
+		}
+		if errors.Is(o.err, ErrHeld) && len(limiter.held.of(lock, names)) > 0 {
+			o.err = fmt.Errorf("%w; this process holds the key, so the call may be nested in work that waits for it", o.err)
+		}
+		return k.annotate(o.err)
 	}
 	defer limiter.freeKeys(k.keyCount())
 	t, r := o.term, o.response
@@ -187,16 +199,13 @@ func (c *Client) runWithKeys(ctx context.Context, lock string, names []string, k
 		}
 	}()
 	if k.isOnce && r.Slot != noSlot {
-		return fmt.Errorf("%w: %w, but %s allows several holders, so the work could run in several pods; give the work a separate lock", ErrRefused, supervision.ErrSeveralHolders, lock)
+		return k.annotate(fmt.Errorf("%w: %w, but %s allows several holders, so the work could run in several pods; give the work a separate lock", ErrRefused, supervision.ErrSeveralHolders, lock))
 	}
 	renewal := request{method: http.MethodPost, path: "/v1/leases/" + r.LeaseID + "/renew"}
 	defer time.AfterFunc(t.refreshInterval(renewalsPerLease, r.pollAfter()), func() { c.renewUntilLost(t, renewal) }).Stop()
+	limiter.held.add(lock, names, t)
+	defer limiter.held.remove(lock, names, t)
 	ctx = context.WithValue(t.ctx, innermostKeyContextKey{c.url}, t)
-	if r.Slot == noSlot {
-		for _, name := range names {
-			ctx = context.WithValue(ctx, heldKeyContextKey{c.url, lock, name}, t)
-		}
-	}
 	err := t.joinLossError(work(ctx, t, r))
 	if err != nil {
 		limiter.warnIfWaitConsumedDeadline(ctx, k, o)
@@ -224,20 +233,42 @@ type keyRequest struct {
 	WaitFor   string   `json:"waitFor,omitempty"`
 	RequestID string   `json:"requestId"`
 
-	path, name          string
+	path, lock          string
+	names               []string // the names of the keys
+	name                string   // the lock and its keys as a value for slog, which quotes it
 	keepFor             *time.Duration
 	maxWait             time.Duration
-	startedAt           time.Duration // a reading of clock.Now
-	isTryWithKey        bool          // The call is TryWithKey, which does not wait for a live holder.
-	isOnce              bool          // The call is Once, which refuses a lock with several holders.
-	holdsOtherKey       bool          // The call comes from work that holds another key.
-	isNonWaitingRequest bool          // The request does not wait for a held key, and is not repeated after a refusal.
+	startedAt           time.Duration  // a reading of clock.Now
+	firstSentAt         *time.Duration // clock.Now at the call's first request, or 0 before it. All copies of the call share it.
+	isTryWithKey        bool           // The call is TryWithKey, which does not wait for a live holder.
+	isOnce              bool           // The call is Once, which refuses a lock with several holders.
+	holdsOtherKey       bool           // The call comes from work that holds another key.
+	isNonWaitingRequest bool           // The request does not wait for a held key, and is not repeated after a refusal.
 }
 
-// keyCount returns how many keys the call counts toward the pod's limit. It is capped, so that a call with too many keys
-// reaches the sidecar, which rejects it.
+// keyCount returns how many keys the call counts toward the pod's limit.
 func (k keyRequest) keyCount() int {
-	return min(max(len(k.Keys), 1), maxKeysPerCall)
+	return len(k.names)
+}
+
+// annotate adds the lock and the keys to an error.
+func (k keyRequest) annotate(err error) error {
+	if len(k.names) == 1 {
+		return fmt.Errorf("%w (lock %q, key %q)", err, k.lock, k.names[0])
+	}
+	return fmt.Errorf("%w (lock %q, keys %q)", err, k.lock, k.names)
+}
+
+// nextHeader returns the headers of the call's next acquire request. Each request after the first says how long the call
+// has waited, so that the sidecar gives it the first one's place in the queue.
+func (k keyRequest) nextHeader() http.Header {
+	if *k.firstSentAt == 0 {
+		*k.firstSentAt = clock.Now()
+		return pidHeader
+	}
+	header := pidHeader.Clone()
+	header.Set("Holdfast-Waited-Ms", strconv.FormatInt((clock.Now()-*k.firstSentAt).Milliseconds(), 10))
+	return header
 }
 
 // waitsOnlyForRenewalOrRelease reports whether the request waits only until the key's holder renews or releases it.
@@ -254,7 +285,7 @@ func (k keyRequest) retryDeadline() time.Duration {
 // acquireWithRetries sends acquire requests until the keys are granted, the wait is over, or the retry deadline passes.
 // If ctx is cancelled while a request has no response, it cancels that request in the background.
 func (c *Client) acquireWithRetries(ctx context.Context, k keyRequest) (*term, response, error) {
-	limiter, expiredGrants, isResponseMissing := limiterFor(c.url), 0, false
+	limiter, expiredGrants, isResponseMissing, loggedAt := limiterFor(c.url), 0, false, clock.Now()
 	for ctx.Err() == nil {
 		var r response
 		var err error
@@ -285,11 +316,16 @@ func (c *Client) acquireWithRetries(ctx context.Context, k keyRequest) (*term, r
 		isResponseMissing = r.status == 0
 		switch {
 		case errors.Is(err, ErrUnavailable) && (ctx.Err() != nil || clock.Now() < k.retryDeadline()):
+			// holdfast-run waits without a limit, so it never gets this error to report.
+			if ctx.Err() == nil && clock.Now()-loggedAt > requestTimeout && supervision.FromContext(ctx) != nil {
+				loggedAt = clock.Now()
+				slog.Warn("waiting for the sidecar", "lock", k.name, "error", err)
+			}
 			sleep(ctx, limiter.retryDelay(), nil)
 		case err != nil:
 			return nil, r, err
 		case r.status < 300:
-			t := newTerm(ctx, k.name, r.grant, r.sentAt)
+			t := newTerm(ctx, k.name, k.annotate, r.grant, r.sentAt)
 			if t.check() == nil && ctx.Err() == nil {
 				return t, r, nil
 			}
@@ -322,7 +358,7 @@ func (c *Client) fetchLeaseAfterLostResponse(ctx context.Context, k keyRequest) 
 }
 
 func (k keyRequest) withoutWaitFields() keyRequest {
-	return keyRequest{path: k.path, Keys: k.Keys, RequestID: k.RequestID}
+	return keyRequest{path: k.path, Keys: k.Keys, RequestID: k.RequestID, firstSentAt: k.firstSentAt}
 }
 
 // cancelRequest cancels a request in the sidecar, and releases its lease if it has one. Closing the connection is not
@@ -335,8 +371,8 @@ func (c *Client) cancelRequest(k keyRequest) {
 	}
 }
 
-// sendWithLivenessChecks sends an acquire request without a timeout, because lockDelay may add minutes to the wait.
-// Once the response is overdue, it pings the sidecar periodically, and gives up when a ping gets no response.
+// sendWithLivenessChecks sends an acquire request without a timeout, because taking over from an overdue holder may
+// add minutes to the wait. After the wait, it pings the sidecar periodically, and gives up when a ping gets no response.
 func (c *Client) sendWithLivenessChecks(ctx context.Context, wait time.Duration, k keyRequest) (response, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -347,5 +383,5 @@ func (c *Client) sendWithLivenessChecks(ctx context.Context, wait time.Duration,
 			}
 		}
 	}).Stop()
-	return c.send(ctx, request{method: http.MethodPost, path: k.path, body: k, header: pidHeader})
+	return c.send(ctx, request{method: http.MethodPost, path: k.path, body: k, header: k.nextHeader()})
 }

@@ -57,7 +57,7 @@ func (c *Client) HasStandby(ctx context.Context, lock string) (bool, error) {
 // runLeaderTerm runs work for the term that r grants, and then resigns. isDone is false if the work could not start
 // under this term, or if the term was lost. Lead then campaigns again.
 func (w *worker) runLeaderTerm(ctx context.Context, r response, work func(context.Context, Lease) error) (isDone bool, err error) {
-	t := newTerm(ctx, w.lock, r.grant, r.sentAt)
+	t := newTerm(ctx, w.lock, nil, r.grant, r.sentAt)
 	defer func() {
 		body := map[string]any{"fencingToken": t.token}
 		if report := supervision.FromContext(ctx); report != nil && report.LastStartFailed.Load() {

@@ -41,6 +41,9 @@ func (l Lease) AllowsSeveralLeaders() bool { return l.allowsSeveralLeaders }
 
 // ValidFor returns the remaining validity: the time during which no other process can hold the lock. It can be positive
 // even after the work was told to stop. The validity may end early if this process exits or its pod terminates.
+//
+// It is always shorter than the lease duration, however healthy the work is, and each renewal raises it again. So do not
+// use it as the timeout of a call. Pass the work's context instead.
 func (l Lease) ValidFor() time.Duration { return l.term.validFor() }
 
 // Check returns an error that wraps [ErrLost] if the work must stop. It reads the clock, so it is accurate even right
@@ -55,6 +58,8 @@ type term struct {
 	cancel context.CancelCauseFunc
 	token  int64
 	name   string // describes the lock in log messages
+	// annotate adds the lock and the keys to the error of a loss. It is nil for a leader or a shard.
+	annotate func(error) error
 
 	mu sync.Mutex
 	// deadline is when the validity expires, as a clock.Now value.
@@ -72,6 +77,8 @@ type term struct {
 	accumulatedStall time.Duration
 	// overrunTimer checks whether the work is still running after the validity has expired. It is nil until the loss.
 	overrunTimer *time.Timer
+	// endingCause explains why the sidecar's latest response was the last to grant validity, or is empty.
+	endingCause string
 	// lossErr is the reason why the work must stop, or nil while the lease is held.
 	lossErr    error
 	isReleased bool
@@ -82,8 +89,15 @@ var (
 	errHandingOver = fmt.Errorf("%w: this pod is handing over", ErrLost)
 )
 
-func newTerm(ctx context.Context, name string, g grant, sentAt time.Duration) *term {
-	t := &term{name: name, token: g.FencingToken, timerDueAt: clock.Now()}
+// endingCauses explains the values of grant.Ending and response.Reason.
+var endingCauses = map[string]string{
+	"max-hold":      "the lock's maxHold is over",
+	"revoked":       "it was revoked",
+	"fewer-holders": "the lock now allows fewer holders",
+}
+
+func newTerm(ctx context.Context, name string, annotate func(error) error, g grant, sentAt time.Duration) *term {
+	t := &term{name: name, annotate: annotate, token: g.FencingToken, timerDueAt: clock.Now()}
 	t.ctx, t.cancel = context.WithCancelCause(ctx)
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -109,8 +123,10 @@ func (t *term) extendLocked(g grant, sentAt time.Duration) {
 	if until := sentAt + time.Duration(g.WaitedMs+g.ValidForMs)*time.Millisecond; until > t.deadline {
 		t.deadline, t.maxValidity = until, max(t.maxValidity, time.Duration(g.ValidForMs)*time.Millisecond)
 	}
+	t.endingCause = endingCauses[g.Ending]
 	t.scheduleExpiryCheckLocked()
 	if report := supervision.FromContext(t.ctx); report != nil {
+		report.EndingCause.Store(t.endingCause)
 		report.AwaitsFirstHealthPass.Store(g.UnhealthyReason != "")
 		report.IsUnhealthy.Store(g.UnhealthyReason != "" && g.HandingOver)
 	}
@@ -152,6 +168,9 @@ func (t *term) onExpiryTimer() {
 // markLostLocked tells the work to stop by cancelling its context. Only the first reason is kept.
 func (t *term) markLostLocked(reason error) {
 	if t.lossErr == nil {
+		if t.annotate != nil {
+			reason = t.annotate(reason)
+		}
 		t.lossErr = reason
 		t.cancel(reason)
 		t.overrunTimer = time.AfterFunc(minTimeToStop, t.onOverrunTimer)
@@ -170,7 +189,9 @@ func (t *term) checkLocked() error {
 	if t.lossErr != nil || t.workTimeLeftLocked() > 0 {
 		return t.lossErr
 	}
-	if stall := t.totalProcessStallTimeLocked(); stall > t.maxValidity/4 {
+	if t.endingCause != "" {
+		t.markLostLocked(fmt.Errorf("%w: %s", ErrLost, t.endingCause))
+	} else if stall := t.totalProcessStallTimeLocked(); stall > t.maxValidity/4 {
 		t.markLostLocked(fmt.Errorf("%w: this process was blocked or paused for at least %.1f s, so it could not renew the lease; give it more CPU", ErrLost, stall.Seconds()))
 	} else {
 		t.markLostLocked(fmt.Errorf("%w: the sidecar or most Redis nodes did not respond in time, or maxHold is over", ErrLost))
@@ -199,7 +220,7 @@ func (t *term) update(g grant, sentAt time.Duration, detail string) {
 	_ = t.checkLocked() // Check the local deadline first, so that a stall is reported as the cause.
 	if g.FencingToken != t.token || g.ValidForMs == 0 {
 		t.deadline = 0
-		t.markLostLocked(fmt.Errorf("%w: %s", ErrLost, cmp.Or(detail, "this pod no longer holds the lock")))
+		t.markLostLocked(fmt.Errorf("%w: %s", ErrLost, cmp.Or(t.endingCause, detail, "this pod no longer holds the lock")))
 	} else if !t.isReleased {
 		t.extendLocked(g, sentAt)
 	}
@@ -249,7 +270,7 @@ func (c *Client) renewUntilLost(t *term, renewal request) {
 		r, err := c.sendWithTimeout(context.WithoutCancel(t.ctx), requestTimeout, renewal)
 		delay := min(retryDelay, t.refreshInterval(renewalsPerLease, 0))
 		if !errors.Is(err, ErrUnavailable) {
-			t.update(r.grant, r.sentAt, r.Detail)
+			t.update(r.grant, r.sentAt, cmp.Or(endingCauses[r.Reason], r.Detail))
 			delay = t.refreshInterval(renewalsPerLease, r.pollAfter())
 		}
 		time.Sleep(delay)

@@ -41,6 +41,7 @@ type callLimiter struct {
 	callsInFlight atomic.Int32 // calls that have reserved their keys and have no outcome yet
 
 	deadlineWarningOnce sync.Once
+	held                heldKeys
 
 	mu                              sync.Mutex
 	queues                          map[queueID]*keyQueue
@@ -147,14 +148,18 @@ func (c *callLimiter) acquire(ctx context.Context, k keyRequest, send acquireFun
 	}
 
 	// The call's wait ran out in a local queue, but only the sidecar knows whether the key is held. So the call sends
-	// one non-waiting request, or reuses the refusal that another call has just received.
+	// one non-waiting request, or reuses the refusal that another call has just received. It has no deadline here,
+	// because the requests ahead of it stay open while the sidecar takes over from an overdue holder. If the sidecar is
+	// unavailable instead, they fail, and the call shares that failure.
 	now := clock.Now()
-	if !finalQueue.acquirePermit(ctx, max(k.retryDeadline(), now+time.Second)) {
-		return callOutcome{err: overloadOrCancellationError(ctx)}
+	if !finalQueue.acquirePermit(ctx, forever) {
+		return callOutcome{err: context.Cause(ctx)}
 	}
 	defer finalQueue.releasePermit()
-	if refusal, _ := c.lastRefusalAndFailure(finalQueue); refusal.err != nil && refusal.response.sentAt >= max(k.startedAt, now-retryDelay) {
+	if refusal, failure := c.lastRefusalAndFailure(finalQueue); refusal.err != nil && refusal.response.sentAt >= max(k.startedAt, now-retryDelay) {
 		return refusal
+	} else if failure.err != nil && failure.completedAt >= max(k.retryDeadline(), now) {
+		return failure
 	}
 	k.isNonWaitingRequest = true
 	return c.recordRefusalOrFailure(ctx, finalQueue, call())

@@ -27,8 +27,6 @@ func TestQueueCases(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	realNow, realTransport := clock.Now, transport
-	defer func() { clock.Now, transport = realNow, realTransport }()
 	for _, each := range strings.Split(string(text), "\n== ")[1:] {
 		lines := strings.Split(each, "\n")
 		t.Run(lines[0], func(t *testing.T) {
@@ -115,11 +113,18 @@ func newQueueScenario(t *testing.T) *queueScenario {
 		ended:            make(chan struct{}),
 		callsByRequestID: map[string]*scenarioCall{},
 	}
+	useFakeClockAndSidecar(t, s)
+	return s
+}
+
+// useFakeClockAndSidecar must be called inside synctest.Test.
+func useFakeClockAndSidecar(t *testing.T, sidecar http.RoundTripper) {
+	realNow, realTransport := clock.Now, transport
+	t.Cleanup(func() { clock.Now, transport = realNow, realTransport })
 	origin := time.Now().Add(-time.Hour)
 	clock.Now = func() time.Duration { return time.Since(origin) }
 	transport = &http.Transport{}
-	transport.RegisterProtocol("http", s)
-	return s
+	transport.RegisterProtocol("http", sidecar)
 }
 
 func (s *queueScenario) perform(action, target string, args []string) {

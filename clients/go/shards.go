@@ -157,7 +157,7 @@ func (s *shardRunner) applyResponse(ctx context.Context, r response) {
 		delete(grants, task.shard.slot)
 	}
 	for number, g := range grants {
-		t := newTerm(ctx, fmt.Sprintf("shard %d of %s", number, s.lock), g, r.sentAt)
+		t := newTerm(ctx, fmt.Sprintf("shard %d of %s", number, s.lock), nil, g, r.sentAt)
 		task := &shardTask{shard: Shard{t.newLease(s.lock, "", number, t.token), r.ShardCount, g.ShardSelector}}
 		if last := s.lastTaskByShard[number]; last != nil {
 			task.backoff, task.failedAt = last.backoff, last.failedAt

@@ -40,7 +40,9 @@ type grant struct {
 	// WaitedMs is how long the request waited in the sidecar. ValidForMs counts from the end of that wait.
 	WaitedMs int64 `json:"waitedMs"`
 	// HandingOver means that the lock is moving to another pod, so the work must stop.
-	HandingOver     bool   `json:"handingOver"`
+	HandingOver bool `json:"handingOver"`
+	// Ending says why this validity is the last one of a key's lease. It is empty while the lease can be renewed.
+	Ending          string `json:"ending"`
 	UnhealthyReason string `json:"unhealthy"`
 	Slot            int    `json:"slot"`
 	Shard           int    `json:"shard"`
@@ -66,6 +68,7 @@ type response struct {
 	HasStandby    bool               `json:"hasStandby"`
 	Detail        string             `json:"detail"`
 	Code          string             `json:"code"`
+	Reason        string             `json:"reason"` // in a 410 response, why the lease has ended
 	Polls         []*json.RawMessage `json:"polls"`
 
 	HandOverTimeoutMs int64 `json:"handOverTimeoutMs"`

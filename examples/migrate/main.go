@@ -131,10 +131,12 @@ func main() {
 	case "redsync":
 		err = repeat(ctx, func() error { return withMutex(ctx, old, w.pay) })
 	case "redsync+holdfast":
-		err = repeat(ctx, func() error { return withBothKeys(ctx, client, old, key, w.pay) })
+		err = repeat(ctx, func() error { return withBothKeys(context.WithoutCancel(ctx), client, old, key, w.pay) })
 	case "key":
 		pay := func(ctx context.Context, _ holdfast.Lease) error { return w.pay(ctx) }
-		err = repeat(ctx, func() error { return client.WithKey(ctx, "orders", key, pay, holdfast.Wait(5*time.Second)) })
+		err = repeat(ctx, func() error {
+			return client.WithKey(context.WithoutCancel(ctx), "orders", key, pay, holdfast.Wait(5*time.Second))
+		})
 	default:
 		log.Fatalf("--version=%s is unknown; see --help", *version)
 	}

@@ -14,25 +14,60 @@ import (
 	"github.com/holdfast-dev/holdfast/clients/go/holdfasttest"
 )
 
-func TestGoroutineWithAnOuterContextGetsTheKeyAfterTheWork(t *testing.T) {
+func TestCertainlyNestedCallFailsAtOnce(t *testing.T) {
 	locks := holdfasttest.New()
 	defer locks.Close()
-	client, outer, wait := locks.Pod(), context.Background(), holdfast.Wait(30*time.Second)
-	independent := make(chan error)
-
-	err := client.WithKey(outer, "orders", "a", func(ctx context.Context, _ holdfast.Lease) error {
-		if err := client.WithKey(outer, "orders", "a", succeed, holdfast.Wait(time.Millisecond)); !errors.Is(err, holdfast.ErrHeld) {
-			t.Errorf("with the outer context: %v", err)
+	client, outer := locks.Pod(), t.Context()
+	call := func(ctx context.Context) error {
+		return client.WithKey(ctx, "orders", "a", succeed, holdfast.Wait(time.Second))
+	}
+	for name, nested := range map[string]func(context.Context) error{
+		"with the work's context":                      call,
+		"with an outer context":                        func(context.Context) error { return call(outer) },
+		"without cancellation":                         func(ctx context.Context) error { return call(context.WithoutCancel(ctx)) },
+		"on another goroutine with the work's context": func(ctx context.Context) error { return <-inGoroutine(ctx, call) },
+		"for several keys":                             func(ctx context.Context) error { return client.WithKeys(ctx, "orders", []string{"b", "a"}, nil) },
+	} {
+		err := client.WithKey(outer, "orders", "a", func(ctx context.Context, _ holdfast.Lease) error { return nested(ctx) })
+		if !errors.Is(err, holdfast.ErrNested) {
+			t.Errorf("%s: %v", name, err)
 		}
-		go func() { independent <- client.WithKey(outer, "orders", "a", succeed, wait) }()
-		return client.WithKey(context.WithoutCancel(ctx), "orders", "a", succeed, wait)
+	}
+}
+
+func inGoroutine(ctx context.Context, call func(context.Context) error) <-chan error {
+	result := make(chan error, 1)
+	go func() { result <- call(ctx) }()
+	return result
+}
+
+func TestDetachedGoroutineWaitsForTheKeyOfItsWork(t *testing.T) {
+	locks := holdfasttest.New()
+	defer locks.Close()
+	client := locks.Pod()
+	waitFor := func(wait time.Duration) func(context.Context) error {
+		return func(ctx context.Context) error {
+			ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Minute)
+			defer cancel()
+			return client.WithKey(ctx, "orders", "a", succeed, holdfast.Wait(wait))
+		}
+	}
+	var detached <-chan error
+
+	err := client.WithKey(t.Context(), "orders", "a", func(ctx context.Context, _ holdfast.Lease) error {
+		detached = inGoroutine(ctx, waitFor(time.Minute))
+		return <-inGoroutine(ctx, waitFor(50*time.Millisecond))
 	})
 
-	if !errors.Is(err, holdfast.ErrNested) || !strings.Contains(err.Error(), "a context from outside the work") {
-		t.Errorf("with the work's context: %v", err)
+	if !errors.Is(err, holdfast.ErrHeld) || !strings.Contains(err.Error(), "may be nested") {
+		t.Errorf("the goroutine that the work waits for: %v", err)
 	}
-	if err := <-independent; err != nil {
-		t.Errorf("the goroutine: %v", err)
+	if err := <-detached; err != nil {
+		t.Errorf("the detached goroutine: %v", err)
+	}
+	locks.Hold("orders", "a")
+	if err := waitFor(time.Millisecond)(t.Context()); !errors.Is(err, holdfast.ErrHeld) || strings.Contains(err.Error(), "nested") {
+		t.Errorf("when another pod holds the key: %v", err)
 	}
 }
 

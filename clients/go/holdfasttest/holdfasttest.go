@@ -23,14 +23,15 @@ type Locks struct {
 	mu              sync.Mutex
 	pods            []*httptest.Server
 	locks           map[string]*lockState
-	endedRequestIDs map[string]bool // IDs of requests that may no longer acquire or renew a key
+	endedRequestIDs map[string]string // why requests may no longer acquire or renew a key, as the reason of a 410 response
+	isClosed        bool
 }
 
 // New returns an empty set of in-memory locks. The caller must close it.
 func New() *Locks {
 	// Seed the fencing tokens from the clock, so that they exceed any that earlier test runs stored in a database.
 	lastToken.CompareAndSwap(0, time.Now().UnixMicro())
-	return &Locks{locks: map[string]*lockState{}, endedRequestIDs: map[string]bool{}}
+	return &Locks{locks: map[string]*lockState{}, endedRequestIDs: map[string]string{}}
 }
 
 var lastToken atomic.Int64
@@ -43,6 +44,9 @@ func (l *Locks) URL() string {
 	l.pods = append(l.pods, httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		l.serve(pod, w, r)
 	})))
+	if l.isClosed {
+		l.pods[pod].Close()
+	}
 	return l.pods[pod].URL
 }
 
@@ -79,7 +83,7 @@ func (l *Locks) Hold(name string, keys ...string) {
 		keys = held.slotKeys
 	}
 	for _, key := range keys {
-		l.evict(held, keyname.Of(key))
+		l.evict(held, keyname.Of(key), "lost")
 		held.holders[keyname.Of(key)] = newHolder("", -1)
 	}
 }
@@ -94,20 +98,20 @@ func (l *Locks) Revoke(name string, keys ...string) {
 		return
 	}
 	for _, key := range keys {
-		l.evict(revoked, keyname.Of(key))
+		l.evict(revoked, keyname.Of(key), "revoked")
 	}
 	if len(keys) == 0 {
 		clear(revoked.keepForEndByKey)
 		for part := range revoked.holders {
-			l.evict(revoked, part)
+			l.evict(revoked, part, "revoked")
 		}
 	}
 }
 
 // evict removes the holder and any keepFor reservation of one key, shard or leadership.
-func (l *Locks) evict(from *lockState, part string) {
+func (l *Locks) evict(from *lockState, part, reason string) {
 	if h := from.holders[part]; h != nil {
-		l.endedRequestIDs[h.id] = true // Losing one key ends the whole multi-key lease.
+		l.endedRequestIDs[h.id] = reason // Losing one key ends the whole multi-key lease.
 	}
 	delete(from.holders, part)
 	delete(from.keepForEndByKey, part)
@@ -124,10 +128,12 @@ func (l *Locks) HandOver(name string) {
 	}
 }
 
-// Close stops the fake sidecars of all pods.
+// Close stops the fake sidecars of all pods, and closes their connections. Later calls fail with
+// [holdfast.ErrUnavailable], even those of a pod that is started afterwards.
 func (l *Locks) Close() {
 	l.mu.Lock()
 	pods := l.pods
+	l.isClosed = true
 	l.mu.Unlock()
 	for _, pod := range pods {
 		pod.CloseClientConnections()

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -164,5 +165,49 @@ func TestWorkThatOutlivesItsLeaseDoesNotExitTheTest(t *testing.T) {
 
 	if !errors.Is(err, context.Canceled) {
 		t.Error(err)
+	}
+}
+
+func TestErrorsNameTheLockAndShowTheKeyAsText(t *testing.T) {
+	const key, want = "a\n\x1b\u200b\u202e\u00a0", `(lock "orders", key "a\n\x1b\u200b\u202e\u00a0")`
+	locks := holdfasttest.New()
+	defer locks.Close()
+	client, ctx := locks.Pod(), t.Context()
+	expect := func(err, kind error, detail string) {
+		t.Helper()
+		if !errors.Is(err, kind) || !strings.Contains(err.Error(), want) || !strings.Contains(err.Error(), detail) {
+			t.Errorf("got %q, want %v with %q", err, kind, detail)
+		}
+	}
+
+	expect(client.WithKey(ctx, "orders", key, func(ctx context.Context, _ holdfast.Lease) error {
+		expect(client.WithKey(ctx, "orders", key, succeed), holdfast.ErrNested, "")
+		locks.Revoke("orders", key)
+		<-ctx.Done()
+		return nil
+	}), holdfast.ErrLost, "revoked")
+	locks.Hold("orders", key)
+	expect(client.TryWithKey(ctx, "orders", key, succeed), holdfast.ErrHeld, "")
+	expect(client.WithKey(ctx, "orders", key, succeed, holdfast.KeepFor(0)), holdfast.ErrRefused, "keepFor")
+}
+
+func TestClosedLocksServeNothing(t *testing.T) {
+	t.Parallel()
+	locks := holdfasttest.New()
+	connected := locks.Pod()
+	if err := connected.WithKey(t.Context(), "orders", "a", succeed); err != nil {
+		t.Fatal(err)
+	}
+
+	locks.Close()
+
+	var results []<-chan error
+	for _, client := range []*holdfast.Client{connected, locks.Pod()} {
+		results = append(results, inGoroutine(t.Context(), func(ctx context.Context) error { return client.WithKey(ctx, "orders", "a", succeed) }))
+	}
+	for _, result := range results {
+		if err := <-result; !errors.Is(err, holdfast.ErrUnavailable) {
+			t.Error(err)
+		}
 	}
 }

@@ -74,8 +74,12 @@ func errorResponse(status int, format string, arguments ...any) (int, jsonObject
 	return status, jsonObject{"detail": fmt.Sprintf(format, arguments...)}
 }
 
-func goneResponse() (int, jsonObject) {
-	return errorResponse(http.StatusGone, "the test has taken the lease away, or it has ended")
+func (l *Locks) goneResponse(id string) (int, jsonObject) {
+	return http.StatusGone, jsonObject{"detail": "the test has taken the lease away, or it has ended", "reason": cmp.Or(l.endedRequestIDs[id], "expired")}
+}
+
+func closedResponse() (int, jsonObject) {
+	return errorResponse(http.StatusServiceUnavailable, "the locks in memory are closed")
 }
 
 func (l *Locks) getOrCreateLock(name, mode string) *lockState {
@@ -98,6 +102,9 @@ func (l *Locks) serve(pod int, w http.ResponseWriter, r *http.Request) {
 func (l *Locks) route(pod int, r *http.Request, b requestBody) (int, jsonObject) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	if l.isClosed {
+		return closedResponse()
+	}
 	l.removeExpiredHolders()
 	// Route by hand, because http.ServeMux would redirect a path that contains the key "..".
 	segments := strings.Split(strings.TrimPrefix(r.URL.EscapedPath(), "/v1/"), "/")
@@ -159,7 +166,7 @@ func (l *Locks) acquire(ctx context.Context, pod int, name string, keys []string
 	if len(keys) < 1 || len(keys) > maxKeysPerRequest {
 		return errorResponse(http.StatusBadRequest, "the request names %d keys; allowed: 1 to %d", len(keys), maxKeysPerRequest)
 	}
-	for _, held := l.keysHeldBy(b.RequestID); len(held) == 0 && !l.endedRequestIDs[b.RequestID]; _, held = l.keysHeldBy(b.RequestID) {
+	for _, held := l.keysHeldBy(b.RequestID); len(held) == 0 && l.endedRequestIDs[b.RequestID] == ""; _, held = l.keysHeldBy(b.RequestID) {
 		var other *holder
 		var kept time.Duration
 		for _, key := range keys {
@@ -170,12 +177,14 @@ func (l *Locks) acquire(ctx context.Context, pod int, name string, keys []string
 			wait = maxAcquireWait
 		}
 		switch {
+		case l.isClosed:
+			return closedResponse()
 		case other == nil && kept == 0:
 			for _, key := range keys {
 				wanted.holders[key] = newHolder(b.RequestID, pod)
 			}
 		case clock.Now()-startedAt >= min(wait, maxAcquireWait) || ctx.Err() != nil:
-			l.endedRequestIDs[b.RequestID] = true
+			l.endedRequestIDs[b.RequestID] = "abandoned"
 			return http.StatusConflict, jsonObject{"detail": "another caller holds the key", "holder": nil, "keptForMs": kept.Milliseconds()}
 		default:
 			l.mu.Unlock()
@@ -184,7 +193,7 @@ func (l *Locks) acquire(ctx context.Context, pod int, name string, keys []string
 			l.removeExpiredHolders()
 		}
 	}
-	if l.endedRequestIDs[b.RequestID] {
+	if l.endedRequestIDs[b.RequestID] != "" {
 		return errorResponse(http.StatusConflict, "this request has ended")
 	}
 	status, grant := l.renew(b.RequestID)
@@ -205,8 +214,8 @@ func (l *Locks) keysHeldBy(id string) (heldLock *lockState, keys []string) {
 
 func (l *Locks) renew(id string) (int, jsonObject) {
 	heldLock, keys := l.keysHeldBy(id)
-	if len(keys) == 0 || l.endedRequestIDs[id] {
-		return goneResponse()
+	if len(keys) == 0 || l.endedRequestIDs[id] != "" {
+		return l.goneResponse(id)
 	}
 	var grant jsonObject
 	tokens := jsonObject{}
@@ -220,10 +229,10 @@ func (l *Locks) renew(id string) (int, jsonObject) {
 }
 
 func (l *Locks) release(id string, keepFor time.Duration) (int, jsonObject) {
-	l.endedRequestIDs[id] = true
+	l.endedRequestIDs[id] = cmp.Or(l.endedRequestIDs[id], "released")
 	heldLock, keys := l.keysHeldBy(id)
 	if len(keys) == 0 {
-		return goneResponse()
+		return l.goneResponse(id)
 	}
 	for _, key := range keys {
 		delete(heldLock.holders, key)

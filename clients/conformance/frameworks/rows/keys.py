@@ -52,7 +52,7 @@ package main
 import ("context"; "log"; "time")
 {setup}
 var due, from, to = time.Unix(0, 0), "a", "b"
-var bank accounts
+var ledger accounts
 
 type accounts struct{}
 
@@ -70,6 +70,22 @@ func main() {
         log.Fatal(err)
     }
 }
+"""
+
+GO_SHUTDOWN = f"""
+package main
+
+import ("context"; "log"; "os/signal"; "syscall"; "time")
+{statement("clients/go/README.md", "import holdfast")}
+func approveOrder(ctx context.Context, l holdfast.Lease) error {{ return step(ctx, "approve", l.FencingToken()) }}
+
+func main() {{
+    {statement("clients/go/README.md", "holdfast.New()")}
+    {block("clients/go/README.md", "ignoreShutdown")}
+    if err != nil {{
+        log.Fatal(err)
+    }}
+}}
 """
 
 JAVA = """
@@ -144,7 +160,10 @@ ROWS = [
     row(Command, "node-keys", node("bank.transfer"), lock="accounts"),
     row(Once, "node-once", node("holdfast.once")),
     row(Command, "go-try", go("TryWithKey")),
-    row(Command, "go-keys", go("ctx.Deadline()", "bank.Transfer"), lock="accounts"),
+    row(Command, "go-keys", go("ctx.Deadline()", "ledger.Transfer"), lock="accounts"),
+    Command(
+        name="go-shutdown", files={"main.go": GO_SHUTDOWN}, command="./app", locks={"orders": MUTEX}, finishes_step=True
+    ),
     row(Once, "go-once", go("client.Once", after="log.Print(hasRun)")),
     row(Command, "java-key", java("bank.pay")),
     row(Command, "java-try", java("tryWithKey", after="System.exit(refreshed ? 0 : 1);")),

@@ -148,13 +148,14 @@ package main
 import ("context"; "errors"; "log"; "net/http"; "os"; "time")
 {statement(GO_PAGE, "import holdfast")}
 
-// A store stands for the database and the bank. The step is the commit.
+// A store stands for the database. The step is the commit.
 type store struct {{ ctx context.Context; token int64 }}
 
-var db, bank store
+var db store
 
 func (store) BeginTx(ctx context.Context, _ any) (*store, error) {{ return &store{{ctx: ctx}}, nil }}
-func (store) Pay(_ context.Context, tx *store, _ string, token int64) error {{ tx.token = token; return nil }}
+func (tx *store) QueryRowContext(_ context.Context, _ string, token int64) *store {{ tx.token = token; return tx }}
+func (*store) Scan(any) error {{ return nil }}
 func (tx *store) Commit() error {{ return step(tx.ctx, "commit", tx.token) }}
 func (*store) Rollback() {{}}
 
@@ -168,7 +169,7 @@ func main() {{
             defer cancel()
         }}
         {statement(GO_PAGE, "ctx.Deadline()")}
-        {statement(GO_PAGE, "bank.Pay")}
+        {statement(GO_PAGE, "db.BeginTx")}
         if errors.Is(err, holdfast.ErrHeld) {{
             w.WriteHeader(http.StatusConflict)
         }} else if err != nil {{

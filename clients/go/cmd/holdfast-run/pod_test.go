@@ -35,7 +35,8 @@ type pod struct {
 	url, dir      string
 	token         atomic.Int64
 	validForMs    atomic.Int64
-	isHandingOver atomic.Bool // The validity is no longer extended, as at the timeout of a hand-over.
+	isHandingOver atomic.Bool            // The validity is no longer extended, as at the timeout of a hand-over.
+	ending        atomic.Pointer[string] // Nor is it extended for a key whose lease ends for this reason.
 	isUnhealthy   atomic.Bool
 	hasOneHolder  atomic.Bool                      // Otherwise each response has slot 1.
 	isTooOld      atomic.Bool                      // The responses lack pollAfterMs.
@@ -80,7 +81,8 @@ func (p *pod) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	default:
 		p.requests.Add(1)
 		validForMs := p.validForMs.Load()
-		if p.isHandingOver.Load() {
+		ending := cmp.Or(p.ending.Load(), new(""))
+		if p.isHandingOver.Load() || *ending != "" {
 			validForMs = max(1, p.validUntilMs.Load()-time.Now().UnixMilli())
 		}
 		until := time.Now().UnixMilli() + validForMs
@@ -96,8 +98,8 @@ func (p *pod) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		if p.isTooOld.Load() {
 			pollAfter = ""
 		}
-		fmt.Fprintf(w, `{"mode":"Leader","leaseId":"a",%s%s"fencingToken":%d,"validForMs":%d,"handingOver":%t,"unhealthy":%q}`,
-			slot, pollAfter, p.token.Load(), validForMs, p.isHandingOver.Load(), map[bool]string{true: "its check fails"}[p.isUnhealthy.Load()])
+		fmt.Fprintf(w, `{"mode":"Leader","leaseId":"a","ending":%q,%s%s"fencingToken":%d,"validForMs":%d,"handingOver":%t,"unhealthy":%q}`,
+			*ending, slot, pollAfter, p.token.Load(), validForMs, p.isHandingOver.Load(), map[bool]string{true: "its check fails"}[p.isUnhealthy.Load()])
 	}
 }
 

@@ -71,7 +71,7 @@ func supervise(o options, programPath string, abort func(int, error)) (int, erro
 		err = becomeSubreaper()
 	}
 	if o.noWait && errors.Is(err, errSupervisorAlreadyRunning) {
-		return exitCodeKeyHeld, fmt.Errorf("the program does not start, because %w uses the key %s of %s", errSupervisorAlreadyRunning, o.key, o.lock)
+		return exitCodeKeyHeld, fmt.Errorf("the program does not start, because %w uses the key %q of %s", errSupervisorAlreadyRunning, o.key, o.lock)
 	} else if err != nil {
 		return exitCodeSupervisorFailure, err
 	}
@@ -103,7 +103,7 @@ func supervise(o options, programPath string, abort func(int, error)) (int, erro
 		case errors.Is(err, holdfast.ErrRefused):
 			return exitCodeSupervisorFailure, fmt.Errorf("%w (mode Leader takes no --key, and mode Mutex needs one)", err)
 		case o.noWait && errors.Is(err, holdfast.ErrHeld):
-			return exitCodeKeyHeld, fmt.Errorf("the program does not start, because another caller holds the key %s of %s", o.key, o.lock)
+			return exitCodeKeyHeld, fmt.Errorf("the program does not start, because another caller holds the key %q of %s", o.key, o.lock)
 		case o.noWait && ctx.Err() == nil:
 			return exitCodeSupervisorFailure, err // If err is nil, the reason why the program did not start was logged.
 		case errors.Is(err, holdfast.ErrUnavailable):
@@ -172,11 +172,11 @@ func (s *supervisor) acquireAndRun(ctx context.Context) (r *runResult, err error
 	case s.noWait:
 		err = holdfast.New().TryWithKey(ctx, s.lock, s.key, work)
 	case s.keepFor == nil:
-		err = holdfast.New().WithKey(ctx, s.lock, s.key, work, holdfast.Wait(5*time.Minute))
+		err = holdfast.New().WithKey(ctx, s.lock, s.key, work, holdfast.Wait(noDeadline))
 	default:
 		var hasRun bool
 		if hasRun, err = holdfast.New().Once(ctx, s.lock, s.key, *s.keepFor, work); !hasRun && err == nil {
-			log.Printf("the program does not start, because %s is done", s.key)
+			log.Printf("the program does not start, because %q is done", s.key)
 			r = &runResult{}
 		}
 	}
@@ -275,11 +275,11 @@ func (s *supervisor) watchProgram(ctx context.Context, lease holdfast.Lease, p *
 		if kill {
 			r.wasKilled = true
 			s.killAll(p)
-			log.Printf("sent SIGKILL; %s", stopReason(lease))
+			log.Printf("sent SIGKILL; %s", s.stopReason(lease))
 			break
 		}
 		if terminate {
-			log.Printf("sent %s; %s", signalName(s.stopSignal), stopReason(lease))
+			log.Printf("sent %s; %s", signalName(s.stopSignal), s.stopReason(lease))
 		}
 		if hasReaped && p.pid == 0 {
 			p.stopOrphans()
@@ -323,11 +323,15 @@ func (s *supervisor) markProgramStartedOrUnready() {
 	}
 }
 
-func stopReason(lease holdfast.Lease) string {
+func (s *supervisor) stopReason(lease holdfast.Lease) string {
 	if lost := lease.Check(); lost != nil {
 		return lost.Error()
 	}
-	return fmt.Sprintf("the lease has %.1f s left", lease.ValidFor().Seconds())
+	reason := fmt.Sprintf("the lease has %.1f s left", lease.ValidFor().Seconds())
+	if cause, _ := s.report.EndingCause.Load().(string); cause != "" {
+		return fmt.Sprintf("%s, because %s (lock %q, key %q)", reason, cause, s.lock, s.key)
+	}
+	return reason
 }
 
 // killAll sends SIGKILL until every descendant has exited. It does not return earlier, so that the lock is never

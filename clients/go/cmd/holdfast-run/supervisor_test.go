@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"syscall"
 	"testing"
@@ -295,5 +296,40 @@ func TestChildThatCannotBeSignalledEndsTheContainer(t *testing.T) {
 	p.expectExit(run, exitCodeSupervisorFailure)
 	if p.isProgramAlive() || len(p.releases) > 0 {
 		t.Errorf("the child lives, or the lock was released:\n%s", p.log())
+	}
+}
+
+func TestLogSaysWhatEndedTheLease(t *testing.T) {
+	for ending, cause := range map[string]string{"max-hold": "maxHold", "revoked": "revoked"} {
+		t.Run(ending, func(t *testing.T) {
+			p := newPod(t)
+			run := p.start(p.scriptCommand("work", "--once", "--key", "k"), "working")
+			p.ending.Store(&ending)
+			p.expectExit(run, exitCodeInterrupted)
+			if !regexp.MustCompile(`sent SIGTERM; .*` + cause + `.*lock "beat", key "k"`).MatchString(p.log()) {
+				t.Errorf("the log does not name the cause:\n%s", p.log())
+			}
+		})
+	}
+}
+
+func TestLogShowsAKeyAsText(t *testing.T) {
+	const key = "a\nforged \x1b[31m\u202e"
+	p := newPod(t)
+	defer os.Remove(statePath(p.url, "beat", key))
+	holder := p.start(p.scriptCommand("work", "--key", key), "working")
+	p.expectExit(p.command("--key", key, "--no-wait", "beat", "--", "true"), exitCodeKeyHeld)
+	_ = holder.Process.Signal(syscall.SIGTERM)
+	p.expectExit(holder, 143)
+	p.injectSidecarFault(func(w http.ResponseWriter, _ *http.Request) {
+		const body = `{"holder":null,"keptForMs":1000}`
+		w.Header().Set("Content-Length", fmt.Sprint(len(body)))
+		w.WriteHeader(http.StatusConflict)
+		fmt.Fprint(w, body)
+	})
+	p.expectExit(p.command("--key", key, "--no-wait", "beat", "--", "true"), exitCodeKeyHeld)
+	p.expectExit(p.command("--key", key, "--keep-for", "1h", "beat", "--", "true"), 0)
+	if strings.Count(p.log(), `"a\nforged \x1b[31m\u202e"`) != 3 || strings.Contains(p.log(), "\x1b") {
+		t.Errorf("the log is %q", p.log())
 	}
 }

@@ -31,6 +31,8 @@ type call struct {
 	id, kind, lock, behavior string
 	wait                     time.Duration
 	keys                     []string
+	shutdown                 context.Context // SIGTERM cancels it.
+	ignoreShutdown           func() bool     // keeps SIGTERM from cancelling the call
 }
 
 func main() {
@@ -49,7 +51,7 @@ func main() {
 }
 
 // serveCommands starts or cancels a call for each line of standard input, and exits the process at EOF.
-func serveCommands(root context.Context, calls *sync.WaitGroup) {
+func serveCommands(shutdown context.Context, calls *sync.WaitGroup) {
 	cancels := map[string]context.CancelFunc{}
 	lines := bufio.NewScanner(os.Stdin)
 	for lines.Scan() {
@@ -59,17 +61,19 @@ func serveCommands(root context.Context, calls *sync.WaitGroup) {
 			continue
 		}
 		millis, _ := strconv.Atoi(words[4])
-		c := call{words[0], words[1], words[2], words[3], time.Duration(millis) * time.Millisecond, nil}
+		c := call{id: words[0], kind: words[1], lock: words[2], behavior: words[3], wait: time.Duration(millis) * time.Millisecond}
 		for _, word := range words[5:] {
 			key, _ := url.QueryUnescape(word)
 			c.keys = append(c.keys, key)
 		}
-		var ctx context.Context
-		ctx, cancels[c.id] = context.WithCancel(root)
+		ctx, cancel := context.WithCancel(context.Background())
+		cancels[c.id], c.shutdown, c.ignoreShutdown = cancel, shutdown, context.AfterFunc(shutdown, cancel)
 		calls.Go(func() {
 			err := c.run(ctx)
 			if errors.Is(err, holdfast.ErrRefused) {
 				c.log("refusal", url.QueryEscape(err.Error()))
+			} else if errors.Is(err, holdfast.ErrLost) {
+				c.log("loss", url.QueryEscape(err.Error()))
 			}
 			c.log("result", outcomeName(err))
 		})
@@ -127,6 +131,9 @@ func (c call) run(ctx context.Context) error {
 }
 
 func (c call) simulateWork(ctx context.Context, leases ...holdfast.Lease) error {
+	if c.kind != "leader" && c.kind != "shards" {
+		c.ignoreShutdown()
+	}
 	if c.behavior == "keyed" {
 		c.behavior = "hold"
 		hold := func(ctx context.Context, _ holdfast.Lease) error { return c.simulateWork(ctx, leases...) }
@@ -158,7 +165,11 @@ func (c call) simulateWork(ctx context.Context, leases ...holdfast.Lease) error 
 		c.behavior = "return"
 		return c.run(ctx)
 	}
-	<-ctx.Done()
+	if strings.HasPrefix(c.behavior, "step-") {
+		<-c.shutdown.Done()
+	} else {
+		<-ctx.Done()
+	}
 	if millis, err := strconv.Atoi(c.behavior[strings.Index(c.behavior, "-")+1:]); err == nil {
 		time.Sleep(time.Duration(millis) * time.Millisecond)
 		return nil

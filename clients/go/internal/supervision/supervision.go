@@ -38,8 +38,9 @@ type Report struct {
 	LastStartFailed atomic.Bool
 
 	// The client updates these fields from each sidecar response.
-	AwaitsFirstHealthPass atomic.Bool // The program has not passed the lock's appHealth check yet.
-	IsUnhealthy           atomic.Bool // The lock is being handed over because the appHealth check fails.
+	AwaitsFirstHealthPass atomic.Bool  // The program has not passed the lock's appHealth check yet.
+	IsUnhealthy           atomic.Bool  // The lock is being handed over because the appHealth check fails.
+	EndingCause           atomic.Value // A string that says why the lease gets no more validity, such as maxHold, or is empty.
 }
 
 // HeaderValue returns the value of [Header].
