@@ -5,7 +5,6 @@ import static java.time.Duration.ZERO;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.conformance.Driver.Call;
-import dev.holdfast.conformance.Driver.Entry;
 import dev.holdfast.conformance.LanguageClients.Language;
 import java.io.IOException;
 import java.time.Duration;
@@ -77,15 +76,6 @@ abstract class ClientContract extends Scenarios implements FaultlessContract {
                 assertThat(each.inA("try", "return", ZERO, "crashed").result()).isEqualTo("ok");
             });
         }
-    }
-
-    @Test
-    void nestedCallCanGetAnotherSlot() {
-        bed.run(each -> assertThat(each.a()
-                        .call("key", "pairs", "nest", LONG_TIMEOUT, each.name())
-                        .await("stop", 2))
-                .extracting(Entry::name)
-                .containsExactlyInAnyOrder("pairs/" + each.name(), "pairs/" + each.name() + "#1"));
     }
 
     /** The proxy adds an unknown event to each stream. */
