@@ -1,5 +1,7 @@
 package dev.holdfast.redlock;
 
+import java.util.stream.Stream;
+import static java.util.concurrent.TimeUnit.MICROSECONDS;
 import dev.holdfast.redlock.Acquisition.Holder;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -12,8 +14,10 @@ import org.jspecify.annotations.Nullable;
 /**
  * One caller's asynchronous acquisition of a lock. It tries until it succeeds, times out or is withdrawn. Thread-safe.
  *
- * <p>A lock with several holders has a slot for each. The contender tries the slots one after another, beginning with a
- * random one. If all slots are held, it waits for all of them, and takes the first that becomes free.
+ * <p>The wait duration limits the wait for a live holder. If the holder's lease has expired by the wall clock when that
+ * duration ends, the contender waits for up to one more lease, to be certain that the holder is gone, and takes over.
+ *
+ * <p>A lock with several holders has a slot for each, and the contender takes any that is or becomes free.
  */
 public final class Contender {
 
@@ -39,44 +43,42 @@ public final class Contender {
     private final Listener listener;
     private final Tick startedAt;
 
-    /** One contender for each slot of the lock, in the order in which they start. */
-    private final List<SlotContender> slotContenders;
+    /** Null if {@link Redlock#resume} created this contender. */
+    private final @Nullable Acquirer acquirer;
 
-    /**
-     * Resumes a lease that an earlier process saved; null unless {@link Redlock#resume} created this contender. If it
-     * is set, {@link #slotContenders} is empty.
-     */
+    /** Resumes a lease that an earlier process saved; null unless {@link Redlock#resume} created this contender. */
     private final @Nullable LeaseResumption savedLeaseResumption;
 
-    private volatile boolean yieldsToHigherPriorityWaiters;
-
-    // Only listener callbacks, which run one at a time, use the fields below.
-    private final List<Acquisition> slotRefusals = new ArrayList<>(1);
-    private int startedSlotCount = 1;
-    private @Nullable SlotListener winningSlotListener;
-    private Optional<Holder> lastReportedHolder = Optional.empty();
-
     /**
-     * Creates a contender for all slots of the lock.
+     * Creates a contender for any slot of the lock.
      *
+     * @param waitedBefore see {@link Redlock#contend(Lock, Duration, Duration, Listener)}
      * @param callbacks runs the listener
      */
-    Contender(ContenderContext contenderContext, Lock lock, WaitMode waitMode, Listener listener, Executor callbacks) {
-        Engine engine = contenderContext.engine;
+    Contender(
+            ContenderContext contenderContext,
+            Lock lock,
+            WaitMode waitMode,
+            Duration waitedBefore,
+            Listener listener,
+            Executor callbacks) {
+        Environment environment = contenderContext.engine.environment;
         this.contenderContext = contenderContext;
         this.lock = lock;
         this.listener = listener;
-        this.startedAt = engine.now();
+        this.startedAt = contenderContext.engine.now();
         this.savedLeaseResumption = null;
-        int holders = lock.holders();
-        int first = holders == 1 ? 0 : (int) (engine.environment.random().nextDouble() * holders);
-        Serial listenerEvents = new Serial(engine.environment, Long.MAX_VALUE);
-        this.slotContenders = new ArrayList<>(holders);
-        for (int i = 0; i < holders; i++) {
-            int slot = (first + i) % holders;
-            slotContenders.add(new SlotContender(
-                    contenderContext, lock, slot, waitMode, startedAt, new SlotListener(i), listenerEvents, callbacks));
-        }
+        long arrivalWallMicros = Math.max(0, environment.wallMicros() - MICROSECONDS.convert(waitedBefore));
+        Acquirer.Call call = new Acquirer.Call(lock, waitMode, startedAt, arrivalWallMicros);
+        this.acquirer = lock.holders() > 1
+                ? new SlotSearch(contenderContext, call, new AcquirerListener(), callbacks)
+                : new SlotContender(
+                        contenderContext,
+                        call,
+                        0,
+                        new AcquirerListener(),
+                        new Serial(environment, Long.MAX_VALUE),
+                        callbacks);
     }
 
     /** Creates a contender that only resumes the saved lease of this slot. */
@@ -85,23 +87,14 @@ public final class Contender {
         this.lock = lock;
         this.listener = listener;
         this.startedAt = contenderContext.engine.now();
-        this.slotContenders = List.of();
+        this.acquirer = null;
         this.savedLeaseResumption = new LeaseResumption(
                 contenderContext, lock, slot, listener, contenderContext.engine.environment.callbacks());
     }
 
     /** Starts contending. Call it once. */
     public void start() {
-        if (savedLeaseResumption != null) {
-            savedLeaseResumption.start();
-            // Normally the contender for the next slot starts when the attempt on the previous slot is refused. A
-            // lower-priority waiter joins the queue without an attempt, so it gets no refusal and must start the
-            // contenders of all slots at once.
-        } else if (yieldsToHigherPriorityWaiters) {
-            slotContenders.forEach(slot -> slot.start(Duration.ZERO));
-        } else {
-            slotContenders.getFirst().start(Duration.ZERO);
-        }
+        start(Duration.ZERO);
     }
 
     /**
@@ -132,9 +125,9 @@ public final class Contender {
      * @hidden
      */
     public void stand(Standing standing, int preference, boolean isRequestingLock) {
-        yieldsToHigherPriorityWaiters = standing.headStartForPreferredWaitersNanos(preference) > 0;
-        slotContenders.forEach(slot ->
-                slot.setPriority(standing, preference, isRequestingLock && standing.compareTo(Standing.IDLE) < 0));
+        if (acquirer != null) {
+            acquirer.setPriority(standing, preference, isRequestingLock && standing.compareTo(Standing.IDLE) < 0);
+        }
     }
 
     /**
@@ -145,18 +138,30 @@ public final class Contender {
      * @hidden
      */
     public void start(Duration standDown) {
-        if (standDown.isPositive() && savedLeaseResumption == null) {
-            slotContenders.forEach(slot -> slot.start(standDown));
-        } else {
-            start();
+        if (acquirer != null) {
+            acquirer.start(standDown);
+        } else if (savedLeaseResumption != null) {
+            savedLeaseResumption.start();
         }
     }
 
     /** Stops contending. A lease that was acquired is released. */
     public void withdraw() {
-        slotContenders.forEach(SlotContender::withdraw);
-        if (savedLeaseResumption != null) {
+        if (acquirer != null) {
+            acquirer.withdraw();
+        } else if (savedLeaseResumption != null) {
             savedLeaseResumption.withdraw();
+        }
+    }
+
+    /**
+     * Stops contending like {@link #withdraw}, but keeps a lease that the listener has got or is about to get.
+     *
+     * @hidden
+     */
+    public void stopWaiting() {
+        if (acquirer != null) {
+            acquirer.stopWaiting();
         }
     }
 
@@ -166,10 +171,18 @@ public final class Contender {
      * this pod, or to a lease that the caller has not received yet.
      */
     public Optional<Holder> holder() {
-        return slotContenders.stream()
-                .flatMap(slot -> slot.holder().stream())
+        return holders()
                 .filter(holder -> !holder.pod().equals(contenderContext.claimRegistry.holderName))
                 .findFirst();
+    }
+
+    /**
+     * Returns the holders of the slots that this contender waits for, including those with this process's own name.
+     *
+     * @hidden
+     */
+    public Stream<Holder> holders() {
+        return acquirer == null ? Stream.empty() : acquirer.holders();
     }
 
     /**
@@ -180,85 +193,38 @@ public final class Contender {
      * @hidden
      */
     public boolean isTakeable() {
-        return slotContenders.stream().anyMatch(SlotContender::isAcquirable);
+        return acquirer != null && acquirer.isAcquirable();
     }
 
-    private void finish(Acquisition result) {
-        Tick at = result instanceof Acquisition.Acquired(var lease) ? lease.heldSince() : contenderContext.engine.now();
-        contenderContext.observer.contended(lock.name(), result, at.mostSince(startedAt));
-        listener.onResult(result);
-    }
-
-    /** How long until the lock may be free after this refusal, or {@link #FOREVER} if that is unknown. */
-    private static Duration retryAfter(Acquisition refusal) {
-        return switch (refusal) {
-            case Acquisition.HeldByAnother(var _, var retryAfter) -> retryAfter;
-            case Acquisition.Contended(var retryAfter) -> retryAfter;
-            case Acquisition.Kept(var left) -> left;
-            case Acquisition.NoQuorum _, Acquisition.Cancelled _, Acquisition.Acquired _ -> FOREVER;
-        };
-    }
-
-    /** Combines the events of one slot's contender with those of the others. The first slot that is acquired wins. */
-    private final class SlotListener implements Listener {
-        private final int slotContenderIndex;
-
-        SlotListener(int slotContenderIndex) {
-            this.slotContenderIndex = slotContenderIndex;
-        }
+    /** Reports the result to the observer, and passes on only those changes of the holder that the caller can see. */
+    private final class AcquirerListener implements Listener {
+        private Optional<Holder> lastReportedHolder = Optional.empty();
 
         @Override
         public void onResult(Acquisition result) {
-            if (winningSlotListener != null) {
-                return; // Another slot has won. This one is being withdrawn, which releases any lease it got.
-            }
-            if (result instanceof Acquisition.Acquired) {
-                winningSlotListener = this;
-                for (int i = 0; i < slotContenders.size(); i++) {
-                    if (i != slotContenderIndex) {
-                        slotContenders.get(i).withdraw();
-                    }
-                }
-                finish(result);
-                return;
-            }
-            slotRefusals.add(result);
-            startNextSlot();
-            if (slotRefusals.size() == slotContenders.size()) {
-                finish(slotRefusals.stream()
-                        .min(Comparator.comparing(Contender::retryAfter))
-                        .orElseThrow());
-            }
+            Tick at = result instanceof Acquisition.Acquired(var lease)
+                    ? lease.heldSince()
+                    : contenderContext.engine.now();
+            contenderContext.observer.contended(lock.name(), result, at.mostSince(startedAt));
+            listener.onResult(result);
         }
 
         @Override
         public void onLease(LeaseEvent event) {
-            if (winningSlotListener == this) {
-                listener.onLease(event);
-            }
+            listener.onLease(event);
         }
 
         @Override
         public void onRefusal(Acquisition refusal) {
-            if (winningSlotListener == null) {
-                startNextSlot();
-                listener.onRefusal(refusal);
-            }
+            listener.onRefusal(refusal);
         }
 
         @Override
         public void onHolder(Optional<Holder> holder) {
             Optional<Holder> current = holder();
-            if (winningSlotListener == null && !current.equals(lastReportedHolder)) {
+            if (!current.equals(lastReportedHolder)) {
                 lastReportedHolder = current;
                 listener.onHolder(current);
-            }
-        }
-
-        private void startNextSlot() {
-            if (slotContenderIndex == startedSlotCount - 1 && startedSlotCount < slotContenders.size()) {
-                slotContenders.get(startedSlotCount).start(Duration.ZERO);
-                startedSlotCount++;
             }
         }
     }

@@ -1,5 +1,6 @@
 package dev.holdfast.redlock;
 
+import org.jspecify.annotations.Nullable;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -18,6 +19,8 @@ final class ContenderContext {
     final ClaimRegistry claimRegistry;
     final RedlockObserver observer;
     final AttemptLimiter attemptLimiter = new AttemptLimiter();
+    final SlotWatchLimiter slotWatchLimiter = new SlotWatchLimiter();
+    final SlotScanner slotScanner;
     final CongestionThrottle standbyAttemptThrottle;
     final CongestionThrottle standbyPollThrottle;
 
@@ -44,6 +47,7 @@ final class ContenderContext {
         this.engine = engine;
         this.claimRegistry = claimRegistry;
         this.observer = observer;
+        this.slotScanner = new SlotScanner(this);
         this.standbyAttemptThrottle = CongestionThrottle.forAttempts(engine);
         this.standbyPollThrottle = CongestionThrottle.forPolls(engine);
     }
@@ -75,16 +79,28 @@ final class ContenderContext {
         }
     }
 
+    /** Returns the cached observations of this slot; null if there are none, or if it was free on all nodes. */
+    @Nullable RecordWatch cachedWatch(String slotName) {
+        return recordWatchesBySlotName.get(slotName);
+    }
+
+    /** Adds the record that a node has shown to the cached observations, for later contenders. */
+    void cacheObservation(String slotName, int node, Reply.Observed seen) {
+        RecordWatch watch = cachedWatch(slotName);
+        if (watch == null) {
+            watch = new RecordWatch(engine.rules, engine.nodeCount());
+        }
+        watch.recordObservation(node, seen.record(), seen.number(), engine.now());
+        cacheWatchUnlessLockIsFree(slotName, watch);
+    }
+
     /** Reads a lock's record from each node, and caches the observations for later contenders. */
     void prefetchLockRecord(String lock) {
-        RecordWatch first = new RecordWatch(engine.rules, engine.nodeCount());
         for (int node = 0; node < engine.nodeCount(); node++) {
             int at = node;
             engine.send(node, new Request.Observe(lock, "", 0), reply -> {
                 if (reply instanceof Reply.Observed seen) {
-                    RecordWatch watch = cachedWatchOrDefault(lock, first);
-                    watch.recordObservation(at, seen.record(), seen.number(), engine.now());
-                    cacheWatchUnlessLockIsFree(lock, watch);
+                    cacheObservation(lock, at, seen);
                 }
             });
         }

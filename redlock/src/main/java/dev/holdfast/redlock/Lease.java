@@ -164,6 +164,17 @@ public final class Lease implements AutoCloseable {
     }
 
     /**
+     * Whether the validity that has been granted reaches the lock's {@code maxHold}, so that it cannot be extended.
+     *
+     * @hidden
+     */
+    public boolean isPromisedUntilMaxHold() {
+        Tick now = engine.now();
+        // Allow a millisecond, because the two times round the readings of the clocks differently.
+        return state.nanosUntilMaxHold(now) - 1_000_000 <= Math.max(0, state.remainingGrantedValidityNanos(now));
+    }
+
+    /**
      * The remainder of the validity that has already been granted to the application; zero if it has expired.
      *
      * @hidden

@@ -1,13 +1,16 @@
 package dev.holdfast.redlock;
 
+import java.util.List;
+import java.util.ArrayList;
 import dev.holdfast.redlock.Acquisition.Holder;
 import java.util.LinkedHashSet;
 import java.util.Optional;
 import java.util.SequencedSet;
 
 /**
- * A FIFO queue of this process's waiters for one slot of a lock. Only the first four join the queue on the Redis nodes.
- * The others send and receive nothing, so the cost of a hand-over does not grow with their number.
+ * This process's waiters for one slot of a lock, in order of arrival. Only the first four join the queue on the Redis
+ * nodes. The others send and receive nothing, so the cost of a hand-over does not grow with their number. A waiter that
+ * continues an earlier wait may have arrived before some of those four, and then joins them.
  *
  * <p>Only engine tasks call its methods, except for {@link #holder()}.
  */
@@ -32,8 +35,8 @@ final class LocalWaitQueue {
     final RecordWatch sharedRecordWatch;
 
     private final Tick firstWaiterStartedAt;
-    private final SequencedSet<Waiter> waitersNotYetInRedisQueue = new LinkedHashSet<>(0);
-    private int waitersInRedisQueueCount;
+    private final List<Waiter> waitersInRedisQueue = new ArrayList<>(1);
+    private final List<Waiter> waitersNotYetInRedisQueue = new ArrayList<>(0);
     private volatile Optional<Holder> holder = Optional.empty();
 
     /**
@@ -55,6 +58,9 @@ final class LocalWaitQueue {
     record QueueKey(String slotName, boolean isTryLock) {}
 
     interface Waiter {
+        /** The waiter's position in the queue: the wall time in microseconds at which its caller began to wait. */
+        long arrivalWallMicros();
+
         /**
          * Called when the waiter becomes one of the first four in this process, and may join the queue on the Redis
          * nodes. Receives the number of this process's waiters that are ahead of it.
@@ -63,30 +69,43 @@ final class LocalWaitQueue {
     }
 
     void enter(Waiter waiter) {
-        if (waitersInRedisQueueCount < MAX_WAITERS_IN_REDIS_QUEUE) {
-            waiter.onMayJoinRedisQueue(waitersInRedisQueueCount++);
+        if (positionIn(waitersInRedisQueue, waiter) < MAX_WAITERS_IN_REDIS_QUEUE) {
+            joinRedisQueue(waiter);
         } else {
-            waitersNotYetInRedisQueue.add(waiter);
+            waitersNotYetInRedisQueue.add(positionIn(waitersNotYetInRedisQueue, waiter), waiter);
             refreshCachedLockHolder();
         }
     }
 
     void leave(Waiter waiter) {
-        if (waitersNotYetInRedisQueue.remove(waiter)) {
-            return;
+        if (!waitersInRedisQueue.remove(waiter)) {
+            waitersNotYetInRedisQueue.remove(waiter);
+        } else if (waitersInRedisQueue.size() < MAX_WAITERS_IN_REDIS_QUEUE && !waitersNotYetInRedisQueue.isEmpty()) {
+            joinRedisQueue(waitersNotYetInRedisQueue.removeFirst());
         }
-        waitersInRedisQueueCount--;
-        if (!waitersNotYetInRedisQueue.isEmpty()) {
-            enter(waitersNotYetInRedisQueue.removeFirst());
+    }
+
+    private void joinRedisQueue(Waiter waiter) {
+        int ahead = positionIn(waitersInRedisQueue, waiter);
+        waitersInRedisQueue.add(ahead, waiter);
+        waiter.onMayJoinRedisQueue(ahead);
+    }
+
+    /** Counts the waiters of a sorted list that arrived no later than this one. It is usually all of them. */
+    private static int positionIn(List<Waiter> waiters, Waiter waiter) {
+        int position = waiters.size();
+        while (position > 0 && waiters.get(position - 1).arrivalWallMicros() > waiter.arrivalWallMicros()) {
+            position--;
         }
+        return position;
     }
 
     boolean hasOneWaiter() {
-        return waitersInRedisQueueCount == 1;
+        return waitersInRedisQueue.size() == 1;
     }
 
     boolean isEmpty() {
-        return waitersInRedisQueueCount == 0;
+        return waitersInRedisQueue.isEmpty();
     }
 
     /** Refreshes the cached holder after the shared watch was updated. */

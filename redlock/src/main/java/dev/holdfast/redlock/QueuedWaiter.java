@@ -83,6 +83,8 @@ final class QueuedWaiter implements LocalWaitQueue.Waiter {
     private final Lock lock;
     private final String slotName;
     private final LeaseTiming timing;
+    private final long arrivalWallMicros;
+
     /** Whether the waiter is a try-lock, which lets all other waiters go first. */
     private final boolean isTryLock;
 
@@ -146,6 +148,7 @@ final class QueuedWaiter implements LocalWaitQueue.Waiter {
             String slotName,
             LeaseTiming timing,
             String waiterId,
+            long arrivalWallMicros,
             WaitMode waitMode,
             Observer observer) {
         this.contenderContext = contenderContext;
@@ -156,12 +159,18 @@ final class QueuedWaiter implements LocalWaitQueue.Waiter {
         this.slotName = slotName;
         this.timing = timing;
         this.waiterId = waiterId;
+        this.arrivalWallMicros = arrivalWallMicros;
         this.observer = observer;
         this.queueRanksByNode = new int[engine.nodeCount()];
         this.lastRenewalNotificationAtByNode = new @Nullable Tick[engine.nodeCount()];
         this.lastSeenAttemptIdsByNode = new String[engine.nodeCount()];
         Arrays.fill(lastSeenAttemptIdsByNode, LockRecord.FREE_LOCK_ATTEMPT_ID);
         this.batchedPollTask = engine.batcher.newBatchableTask(this::pollInBatch);
+    }
+
+    @Override
+    public long arrivalWallMicros() {
+        return arrivalWallMicros;
     }
 
     String waiterId() {

@@ -171,6 +171,24 @@ final class RecordWatch {
     }
 
     /**
+     * Whether a quorum shows a holder that seems to be gone, because its lease has expired by the wall clock. A renewal
+     * that this process has seen within that lease counts more than wall clocks, which may be skewed.
+     */
+    boolean isHolderOverdue(Tick ignoreObservationsBefore, Tick now, long wallMicros) {
+        Optional<String> holding = holderAttemptId(ignoreObservationsBefore);
+        if (holding.isEmpty() || isLeaseUnexpiredByWallClock(ignoreObservationsBefore, wallMicros)) {
+            return false;
+        }
+        long sinceRenewalNanos = earliestPossibleLastRenewalTime == null
+                ? Long.MAX_VALUE
+                : now.mostSince(earliestPossibleLastRenewalTime);
+        return Arrays.stream(observationsByNode)
+                .noneMatch(at -> at != null
+                        && at.record().attempt().equals(holding.get())
+                        && sinceRenewalNanos < at.record().leaseMillis() * 1_000_000);
+    }
+
+    /**
      * Returns the remaining milliseconds of {@code keepFor} if a node has reported the lock as blocked by
      * {@link Lease#releaseAndKeep} since {@code ignoreObservationsBefore}; otherwise 0.
      */

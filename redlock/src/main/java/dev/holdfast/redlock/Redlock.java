@@ -226,8 +226,8 @@ public final class Redlock implements AutoCloseable {
     /**
      * Acquires a lock. If another process holds it, blocks until the lock becomes available or the wait times out.
      *
-     * @param wait how long to wait. Zero tries once. {@link Contender#WHILE_VANISHED} waits only while the holder seems
-     *     to have crashed
+     * @param wait how long to wait for a live holder. Even with zero, the call waits for up to a lease to take over from
+     *     a holder that is overdue. {@link Contender#WHILE_VANISHED} waits only while the holder seems to have crashed
      * @return {@link Acquisition.Acquired} with the lease, or the reason for the refusal
      * @throws IllegalArgumentException if the lock's lease duration does not fit the node set
      * @throws InterruptedException if the thread is interrupted while it waits. The engine then releases what it
@@ -236,7 +236,7 @@ public final class Redlock implements AutoCloseable {
     public Acquisition acquire(Lock lock, Duration wait) throws InterruptedException {
         BlockingQueue<Acquisition> result = new ArrayBlockingQueue<>(1);
         // The listener runs inline, because it only wakes up this thread.
-        Contender contender = contend(lock, wait, result::add, Runnable::run);
+        Contender contender = contend(lock, wait, Duration.ZERO, result::add, Runnable::run);
         contender.start();
         try {
             return result.take();
@@ -252,12 +252,24 @@ public final class Redlock implements AutoCloseable {
      * @throws IllegalArgumentException if the lock's lease duration does not fit the node set
      */
     public Contender contend(Lock lock, Duration wait, Contender.Listener listener) {
-        return contend(lock, wait, listener, engine.environment.callbacks());
+        return contend(lock, wait, Duration.ZERO, listener);
     }
 
-    private Contender contend(Lock lock, Duration wait, Contender.Listener listener, Executor callbacks) {
+    /**
+     * Creates a contender that continues the wait of an earlier one, and takes that one's place in the lock's queue.
+     *
+     * @param waitedBefore how long ago the caller began to wait
+     * @throws IllegalArgumentException if the lock's lease duration does not fit the node set
+     * @hidden
+     */
+    public Contender contend(Lock lock, Duration wait, Duration waitedBefore, Contender.Listener listener) {
+        return contend(lock, wait, waitedBefore, listener, engine.environment.callbacks());
+    }
+
+    private Contender contend(
+            Lock lock, Duration wait, Duration waitedBefore, Contender.Listener listener, Executor callbacks) {
         check(lock);
-        return new Contender(contenderContext, lock, WaitMode.of(wait), listener, callbacks);
+        return new Contender(contenderContext, lock, WaitMode.of(wait), waitedBefore, listener, callbacks);
     }
 
     /**

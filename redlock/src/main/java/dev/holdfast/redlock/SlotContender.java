@@ -1,5 +1,6 @@
 package dev.holdfast.redlock;
 
+import java.util.stream.Stream;
 import static java.util.concurrent.TimeUnit.NANOSECONDS;
 
 import dev.holdfast.redlock.Acquisition.Holder;
@@ -36,7 +37,8 @@ import org.jspecify.annotations.Nullable;
  * </ol>
  *
  * <p><b>Modes.</b> The {@link WaitPolicy} supplies the rules that differ between an ordinary wait and the try-locks,
- * which wait only for a holder that seems to have crashed.
+ * which wait only for a holder that seems to have crashed. A timeout limits only the wait for a live holder: if the
+ * holder is overdue then, the contender continues as a try-lock.
  *
  * <p><b>Invariants.</b> At most one attempt is undecided at a time, because an attempt starts only at the beginning,
  * from {@code WAITING}, or as the retry of a decided one. The listener receives exactly one result, from
@@ -46,9 +48,9 @@ import org.jspecify.annotations.Nullable;
  * run in engine tasks, one at a time. The listener runs outside of them, in order, on the callback executor.
  *
  * <p><b>Not guaranteed.</b> The order of waiters is best effort. The result may come after the timeout, because an
- * attempt in flight, the retries and {@code lockDelay} are not cut short.
+ * attempt in flight, the retries, the wait for an overdue holder and {@code lockDelay} are not cut short.
  */
-final class SlotContender {
+final class SlotContender implements Acquirer {
 
     /** Caps the exponent of the randomized backoff after consecutive split votes. */
     private static final int MAX_BACKOFF_EXPONENT = 5;
@@ -87,13 +89,13 @@ final class SlotContender {
     private volatile Optional<Holder> holder = Optional.empty();
 
     // Only engine tasks write the fields below.
-    private final WaitPolicy waitPolicy;
+    private WaitPolicy waitPolicy;
 
     /** Whether the caller waits indefinitely. The contender's attempts are then throttled during congestion. */
     private final boolean waitsWithoutTimeout;
 
     private final long queueArrivalWallMicros;
-    private final QueuedWaiter queuedWaiter;
+    private volatile QueuedWaiter queuedWaiter;
     private RecordWatch recordWatch;
     private State state = State.NEW;
 
@@ -153,47 +155,59 @@ final class SlotContender {
      */
     SlotContender(
             ContenderContext contenderContext,
-            Lock lock,
+            Call call,
             int slot,
-            WaitMode waitMode,
-            Tick startedAt,
             Listener listener,
             Serial listenerEvents,
             Executor callbacks) {
         this.contenderContext = contenderContext;
         this.engine = contenderContext.engine;
         this.claimRegistry = contenderContext.claimRegistry;
-        this.lock = lock;
+        this.lock = call.lock();
+        this.startedAt = call.startedAt();
         this.slot = slot;
         this.slotName = lock.slotName(slot);
         this.timing = LeaseTiming.of(lock.leaseDuration(), engine.environment.drift());
         this.listener = listener;
         this.callbacks = callbacks;
         this.listenerEvents = listenerEvents;
+        WaitMode waitMode = call.waitMode();
         this.waitPolicy = WaitPolicy.of(waitMode, engine.environment, timing, startedAt);
         this.waitsWithoutTimeout = waitMode instanceof WaitMode.Forever;
         this.timeoutNanos = waitMode.timeoutNanos();
-        this.queueArrivalWallMicros = engine.environment.wallMicros();
+        this.queueArrivalWallMicros = call.arrivalWallMicros();
         String waiterId = switch (waitMode) {
             case WaitMode.NoWait _ -> "";
             case WaitMode.Timed _, WaitMode.Forever _ -> claimRegistry.newWaiterId(queueArrivalWallMicros);
             case WaitMode.WhileHolderSeemsCrashed _ -> claimRegistry.newWaiterIdAtEndOfQueue();
         };
         this.recordWatch = new RecordWatch(engine.rules, engine.nodeCount());
-        this.startedAt = startedAt;
         this.backoffStartedAt = startedAt;
-        this.queuedWaiter =
-                new QueuedWaiter(contenderContext, lock, slotName, timing, waiterId, waitMode, this::onObserved);
+        this.queuedWaiter = newQueuedWaiter(waiterId, waitMode);
     }
 
-    /** Starts contending after this initial backoff. See {@link Contender#start(Duration)}. */
-    void start(Duration initialBackoff) {
+    private QueuedWaiter newQueuedWaiter(String waiterId, WaitMode waitMode) {
+        return new QueuedWaiter(contenderContext, lock, slotName, timing, waiterId, queueArrivalWallMicros, waitMode, this::onObserved);
+    }
+
+    @Override
+    public void start(Duration initialBackoff) {
         long nanos = NANOSECONDS.convert(initialBackoff);
         engine.run(() -> beginContending(nanos));
     }
 
-    /** Moves the waiter to the queue position of this priority and preference. See {@link Contender#stand}. */
-    void setPriority(Standing standing, int preference, boolean isRequestingLock) {
+    /** Starts waiting without an attempt, because a scan has just shown that the slot is taken. */
+    void startWaiting(Acquisition refusal) {
+        engine.run(() -> {
+            if (tryBegin()) {
+                lastRefusal = refusal;
+                waitOrGiveUp();
+            }
+        });
+    }
+
+    @Override
+    public void setPriority(Standing standing, int preference, boolean isRequestingLock) {
         engine.run(() -> {
             if (timeoutNanos > 0 && waitPolicy.ordersQueueByPriority()) {
                 long queuePosition = standing.queuePosition(queueArrivalWallMicros, preference);
@@ -207,8 +221,8 @@ final class SlotContender {
         });
     }
 
-    /** Stops contending. A lease that was acquired is released. */
-    void withdraw() {
+    @Override
+    public void withdraw() {
         engine.run(() -> {
             if (state == State.ACQUIRED && lease != null) {
                 lease.release();
@@ -218,14 +232,23 @@ final class SlotContender {
         });
     }
 
-    /** Whether the waiting contender could acquire the slot now. See {@link Contender#isTakeable}. */
-    boolean isAcquirable() {
+    @Override
+    public void stopWaiting() {
+        engine.run(() -> {
+            if (state != State.ACQUIRED) {
+                finish(new Acquisition.Cancelled());
+            }
+        });
+    }
+
+    @Override
+    public boolean isAcquirable() {
         return acquirableSince != null;
     }
 
-    /** The slot's holder, as last reported by a quorum of nodes. */
-    Optional<Holder> holder() {
-        return queuedWaiter.lockHolderFromLocalQueueOrElse(holder);
+    @Override
+    public Stream<Holder> holders() {
+        return queuedWaiter.lockHolderFromLocalQueueOrElse(holder).stream();
     }
 
     // The methods below run in engine tasks.
@@ -239,17 +262,26 @@ final class SlotContender {
         }
     }
 
-    private void beginContending(long initialBackoff) {
+    /** Prepares a new contender. Returns false if the caller has already withdrawn, or if the engine is closed. */
+    private boolean tryBegin() {
         if (state != State.NEW) {
-            return; // The caller has already withdrawn.
+            return false;
         }
         if (!contenderContext.addCloseHandler(onEngineClosed)) {
             finish(new Acquisition.Cancelled());
-            return;
+            return false;
         }
         recordWatch = contenderContext.cachedWatchOrDefault(slotName, recordWatch);
         if (timeoutNanos > 0 && timeoutNanos < Long.MAX_VALUE) {
-            timeoutTimer = engine.schedule(timeoutNanos, this::onTimeout);
+            timeoutTimer =
+                    engine.schedule(Math.max(0, timeoutNanos - engine.now().mostSince(startedAt)), this::onTimeout);
+        }
+        return true;
+    }
+
+    private void beginContending(long initialBackoff) {
+        if (!tryBegin()) {
+            return;
         }
         if (initialBackoff > 0 && timeoutNanos > 0) {
             backoffStartedAt = engine.now();
@@ -385,7 +417,7 @@ final class SlotContender {
                     .ifPresent(nanos -> setTimeout(now, nanos));
         }
         if (now.mostSince(startedAt) >= timeoutNanos) {
-            retryOrGiveUp(lastRefusal);
+            endWait(lastRefusal);
             return;
         }
         state = State.WAITING;
@@ -497,12 +529,34 @@ final class SlotContender {
             Tick now = engine.now();
             Duration until =
                     Duration.ofNanos(recordWatch.nanosUntilAcquirable(queuedWaiter.waiterId(), startedAt, now));
-            retryOrGiveUp(
+            endWait(
                     until.equals(WaitMode.FOREVER)
                             ? lastRefusal
                             : Attempt.determineRefusal(engine, recordWatch, startedAt, until)
                                     .orElse(lastRefusal));
         }
+    }
+
+    /**
+     * Handles the end of the caller's wait. If the holder is overdue, the contender continues as a try-lock until it
+     * has seen the record unchanged for a whole lease. Otherwise a crashed holder would block all processes that live
+     * for less than a lease, or that wait for less than a lease only once.
+     */
+    private void endWait(Acquisition refusal) {
+        Tick now = engine.now();
+        if (!(waitPolicy instanceof WaitPolicy.Standard)
+                || !recordWatch.isHolderOverdue(startedAt, now, engine.environment.wallMicros())) {
+            retryOrGiveUp(refusal);
+            return;
+        }
+        WaitMode tryLock = new WaitMode.WhileHolderSeemsCrashed(false);
+        lastRefusal = refusal;
+        queuedWaiter.leave();
+        queuedWaiter = newQueuedWaiter(claimRegistry.newWaiterIdAtEndOfQueue(), tryLock);
+        waitPolicy = WaitPolicy.of(tryLock, engine.environment, timing, now);
+        cancelTimeout();
+        setTimeout(now, recordWatch.nanosUntilAcquirable("", startedAt, now) + timing.pollEvery());
+        waitOrGiveUp();
     }
 
     /**
@@ -547,6 +601,13 @@ final class SlotContender {
         }
     }
 
+    private void cancelTimeout() {
+        if (timeoutTimer != null) {
+            timeoutTimer.cancel();
+            timeoutTimer = null;
+        }
+    }
+
     private void finish(Acquisition acquisition) {
         if (state == State.FINISHED) {
             return;
@@ -556,11 +617,7 @@ final class SlotContender {
         Lease delayed = state == State.IN_LOCK_DELAY && !isAcquired ? lease : null;
         state = isAcquired ? State.ACQUIRED : State.FINISHED;
         cancelNextAction();
-        if (timeoutTimer
-                != null) { // Cancel the timer, or it would keep a finished contender in memory until the timeout.
-            timeoutTimer.cancel();
-            timeoutTimer = null;
-        }
+        cancelTimeout(); // The timer would keep a finished contender in memory.
         if (!isAcquired) {
             contenderContext.removeCloseHandler(onEngineClosed);
             // Cache what this contender has seen of the lock, for later contenders. One that never started has seen

@@ -17,7 +17,7 @@ sealed interface WaitMode {
     /** The sentinel duration that selects {@link WhileHolderSeemsCrashed} with {@code onlyIfOverdue} set. */
     Duration WHILE_HOLDER_OVERDUE_SENTINEL = FOREVER.minusNanos(2);
 
-    /** The contender makes one attempt, and does not wait. */
+    /** The contender makes one attempt, and does not wait for a live holder. */
     record NoWait() implements WaitMode {}
 
     /** The contender waits for at most this many nanoseconds. */
