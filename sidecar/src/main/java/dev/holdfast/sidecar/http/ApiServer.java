@@ -134,7 +134,7 @@ public final class ApiServer {
         clusterHolderRoutes.registerRoutes(routes);
         MutexRoutes keys = new MutexRoutes(locks);
         keys.registerRoutes(routes);
-        new LeaseRoutes(keyLeaseRegistry).registerRoutes(routes);
+        new LeaseRoutes(keyLeaseRegistry, locks.mutexesByName().values()).registerRoutes(routes);
         DaprRoutes dapr = new DaprRoutes(pod, locks);
         dapr.registerRoutes(routes);
         keyLeaseRegistry.grants().forEach(keys::registerResumedLease);

@@ -1,5 +1,7 @@
 package dev.holdfast.sidecar.http;
 
+import java.time.Duration;
+import java.util.regex.Pattern;
 import dev.holdfast.sidecar.request.BadRequestException;
 import io.vertx.core.Context;
 import io.vertx.core.Future;
@@ -30,6 +32,7 @@ import org.slf4j.LoggerFactory;
 final class Call {
 
     private static final int MAX_PID_LENGTH = 20;
+    private static final Pattern MILLISECONDS_PATTERN = Pattern.compile("\\d{1,12}");
 
     /** The default size limit of a request body. It is many times what a normal request needs. */
     static final int MAX_BODY_BYTES = 4096;
@@ -63,6 +66,7 @@ final class Call {
     private final boolean isSingleTermRun;
     private final boolean cancelsEarlierAcquire;
     private final Optional<String> clientPid;
+    private final @Nullable String waitedHeader;
     private final List<Runnable> completionHandlers = new ArrayList<>(4);
     private Optional<WorkerHeaders> workerHeaders = Optional.empty();
     private @Nullable Buffer body;
@@ -95,6 +99,7 @@ final class Call {
         this.cancelsEarlierAcquire = request.headers().contains("Holdfast-Cancel");
         this.clientPid =
                 Optional.ofNullable(request.getHeader("Holdfast-Pid")).filter(it -> it.length() <= MAX_PID_LENGTH);
+        this.waitedHeader = request.getHeader("Holdfast-Waited-Ms");
         this.expectsConnectionClose = request.version() == HttpVersion.HTTP_1_0
                 || request.headers().contains(HttpHeaders.CONNECTION, HttpHeaders.CLOSE, true);
         request.response()
@@ -148,6 +153,21 @@ final class Call {
     /** The process id that a client sends with its acquire requests; empty if the header is missing or too long. */
     Optional<String> clientPid() {
         return clientPid;
+    }
+
+    /**
+     * How long the client's call has been waiting in earlier acquire requests, by the header {@code Holdfast-Waited-Ms}.
+     *
+     * @throws BadRequestException if the header is invalid
+     */
+    Duration waitedBefore() {
+        if (waitedHeader == null) {
+            return Duration.ZERO;
+        }
+        if (!MILLISECONDS_PATTERN.matcher(waitedHeader).matches()) {
+            throw new BadRequestException("Holdfast-Waited-Ms is invalid; send a number of up to 12 digits");
+        }
+        return Duration.ofMillis(Long.parseLong(waitedHeader));
     }
 
     /** Whether holdfast-run reports that the last start of its child process failed. */

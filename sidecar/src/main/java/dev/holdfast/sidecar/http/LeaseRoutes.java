@@ -1,5 +1,8 @@
 package dev.holdfast.sidecar.http;
 
+import java.util.Collection;
+import java.util.stream.Stream;
+import dev.holdfast.sidecar.mutex.Mutex;
 import dev.holdfast.redlock.Lease.Renewal;
 import dev.holdfast.redlock.LeaseTiming;
 import dev.holdfast.sidecar.http.EventStream.State;
@@ -30,11 +33,13 @@ final class LeaseRoutes {
 
     private static final Duration MIN_KEEP_LOCKED_AFTER_RELEASE = Duration.ofSeconds(1);
     private static final Set<String> LIST_RESPONSE_FIELDS =
-            Set.of("lock", "key", "slot", "fencingToken", "since", "validForMs");
+            Set.of("lock", "key", "slot", "fencingToken", "since", "validForMs", "ending");
 
     private final KeyLeaseRegistry keyLeaseRegistry;
+    private final Collection<Mutex> mutexes;
 
-    LeaseRoutes(KeyLeaseRegistry keyLeaseRegistry) {
+    LeaseRoutes(KeyLeaseRegistry keyLeaseRegistry, Collection<Mutex> mutexes) {
+        this.mutexes = mutexes;
         this.keyLeaseRegistry = keyLeaseRegistry;
     }
 
@@ -52,7 +57,7 @@ final class LeaseRoutes {
     }
 
     /**
-     * Lists the keys that this pod holds. Unlike the response for a single lease, this one does not guarantee that they
+     * Lists the keys that this pod holds, and those that it waits for. Unlike the response for a single lease, this one does not guarantee that they
      * stay held, and so never delays their release. Lease ids are omitted, because anyone who knows an id can release
      * that lease.
      */
@@ -66,7 +71,22 @@ final class LeaseRoutes {
                 .filter(state -> state.getBoolean("held"))
                 .toList();
         held.forEach(state -> state.fieldNames().retainAll(LIST_RESPONSE_FIELDS));
-        call.respond(200, new JsonObject().put("leases", new JsonArray(held)));
+        List<JsonObject> waiting = mutexes.stream()
+                .filter(mutex -> lock.map(mutex.lockName()::equals).orElse(true))
+                .sorted(Comparator.comparing(Mutex::lockName))
+                .flatMap(LeaseRoutes::waitingKeysJson)
+                .toList();
+        call.respond(200, new JsonObject().put("leases", new JsonArray(held)).put("waiting", new JsonArray(waiting)));
+    }
+
+    private static Stream<JsonObject> waitingKeysJson(Mutex mutex) {
+        return mutex.waitingKeys().stream()
+                .sorted(Comparator.comparing(waiting -> waiting.key().text()))
+                .map(waiting -> new JsonObject()
+                        .put("lock", mutex.lockName())
+                        .put("key", waiting.key().text())
+                        .put("calls", waiting.calls())
+                        .put("blockedForMs", waiting.blockedFor().toMillis()));
     }
 
     private Consumer<Call> withLease(BiConsumer<Call, Grant> action) {
@@ -148,7 +168,7 @@ final class LeaseRoutes {
         if (state.getBoolean("held")) {
             call.respond(200, state);
         } else {
-            call.reject(leaseGoneProblem(lease.endReason()));
+            call.reject(leaseGoneProblem(lease.endReason().or(lease::endingReason)));
         }
     }
 
@@ -160,7 +180,9 @@ final class LeaseRoutes {
         if (lease instanceof KeyLease key) {
             return toJson(key, validFor);
         }
-        return addFencingTokens(new JsonObject().put("leaseId", lease.id()).put("lock", lease.lock()), lease)
+        JsonObject json = new JsonObject().put("leaseId", lease.id()).put("lock", lease.lock());
+        lease.onlyKey().flatMap(KeyLease::slot).ifPresent(slot -> json.put("slot", slot));
+        return addEndingField(addFencingTokens(json, lease), lease)
                 .put("held", validFor.isPositive())
                 .put("validForMs", validFor.toMillis())
                 .put("autoRenew", lease.options().autoRenew())
@@ -178,14 +200,18 @@ final class LeaseRoutes {
         };
     }
 
+    /** Adds {@code ending} if the validity that has been granted is the lease's last, so that a client can say why. */
+    static JsonObject addEndingField(JsonObject json, Grant lease) {
+        lease.endingReason().ifPresent(why -> json.put("ending", why.label()));
+        return json;
+    }
+
     /**
      * Adds {@code maxHoldMs}, the longest time for which the key may be held, to the response for a single key. A
      * client that reacquires the key can then enforce the same limit.
      */
     static JsonObject addMaxHoldField(JsonObject json, Grant lease) {
-        if (lease instanceof KeyLease key) {
-            key.maxHold().ifPresent(limit -> json.put("maxHoldMs", limit.toMillis()));
-        }
+        lease.onlyKey().flatMap(KeyLease::maxHold).ifPresent(limit -> json.put("maxHoldMs", limit.toMillis()));
         return json;
     }
 
@@ -202,7 +228,7 @@ final class LeaseRoutes {
                 .put("since", lease.acquiredAt().truncatedTo(ChronoUnit.MILLIS).toString());
         lease.slot().ifPresent(slot -> json.put("slot", slot));
         lease.endReason().ifPresent(why -> json.put("reason", why.label()));
-        return json;
+        return held ? addEndingField(json, lease) : json;
     }
 
     private static Problem leaseGoneProblem(Optional<EndReason> why) {
@@ -212,6 +238,7 @@ final class LeaseRoutes {
                         "it was not renewed by its holder in time; renew earlier, or take a longer leaseDuration";
                     case LOST -> "it could not be renewed by a quorum of Redis nodes in time";
                     case MAX_HOLD -> "the lock's maxHold was over";
+                    case REVOKED -> "it was revoked, as with kubectl holdfast revoke";
                     case FEWER_HOLDERS -> "the lock allows fewer holders now";
                     case ABANDONED -> "no container of its application runs";
                     case STOPPED -> "the sidecar stops";

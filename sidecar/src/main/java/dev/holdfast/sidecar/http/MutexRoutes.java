@@ -1,5 +1,6 @@
 package dev.holdfast.sidecar.http;
 
+import java.util.function.Supplier;
 import dev.holdfast.contract.Sharing;
 import dev.holdfast.redlock.Acquisition;
 import dev.holdfast.redlock.Acquisition.Holder;
@@ -26,7 +27,7 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 
-/** The HTTP routes for the keys of Mutex locks: acquire a key, hold it while a stream is open, or inspect it. */
+/** The HTTP routes for the keys of Mutex locks: acquire a key, hold it while a stream is open, inspect or revoke it. */
 final class MutexRoutes {
 
     private final Locks locks;
@@ -54,14 +55,12 @@ final class MutexRoutes {
 
     void registerRoutes(Routes routes) {
         routes.get("/v1/locks/:lock/keys/:key", locks.withMutex(MutexRoutes::handleGetKeyState))
-                .post("/v1/locks/:lock/keys/:key/acquire", locks.withMutex(this::acquire))
-                .post(
-                        "/v1/locks/:lock/acquire",
-                        Call.MAX_BATCH_BODY_BYTES,
-                        locks.withMutex(this::handleAcquireSeveralKeys))
+                .post("/v1/locks/:lock/keys/:key/acquire", locks.withMutex(this::handleAcquireKeyInPath))
+                .post("/v1/locks/:lock/acquire", Call.MAX_BATCH_BODY_BYTES, locks.withMutex(this::handleAcquire))
+                .post("/v1/locks/:lock/revoke", Call.MAX_BATCH_BODY_BYTES, locks.withMutex(MutexRoutes::handleRevoke))
                 .get(
                         "/v1/locks/:lock/keys/:key/hold",
-                        locks.withMutex(MutexRoutes::acquireAndHoldKeyWhileStreamIsOpen));
+                        locks.withMutex(MutexRoutes::handleHold));
     }
 
     private static Key keyFromPath(Call call) {
@@ -116,8 +115,22 @@ final class MutexRoutes {
                 .put("keptForMs", slot instanceof Inspection.Kept(var left) ? left.toMillis() : 0);
     }
 
+    private static void handleRevoke(Call call, Mutex mutex) {
+        RequestParams.parseQuery(call);
+        RequestParams body = RequestParams.parseBody(
+                call, "{\"key\":\"a\",\"fencingToken\":1798861119736594}", "key", "fencingToken");
+        Supplier<BadRequestException> incomplete =
+                () -> new BadRequestException("name the lease with both key and fencingToken; GET /v1/leases lists them");
+        long token = body.optionalLong("fencingToken").orElseThrow(incomplete);
+        mutex.revoke(new Key(body.optionalString("key").orElseThrow(incomplete)), token)
+                .ifPresentOrElse(
+                        left -> call.respond(200, new JsonObject().put("freeInMs", left.toMillis())),
+                        () -> call.reject(Problem.notFound("this pod does not hold that key of lock \""
+                                + mutex.lockName() + "\" with fencing token " + token)));
+    }
+
     /** Handles a request to acquire one key. The application then renews and releases it by its lease id. */
-    private void acquire(Call call, Mutex mutex) {
+    private void handleAcquireKeyInPath(Call call, Mutex mutex) {
         RequestParams.parseQuery(call);
         Key key = keyFromPath(call);
         RequestParams body = RequestParams.parseBody(
@@ -128,17 +141,13 @@ final class MutexRoutes {
                 "waitFor",
                 "autoRenew",
                 "requestId");
-        AcquireOptions acquireOptions = parseAcquireOptions(body, mutex);
         Optional<CallerDigest> id =
                 body.optionalString("requestId").map(text -> IdempotencyCache.cacheKey(mutex.lockName(), key, text));
-        if (call.cancelsEarlierAcquire()) {
-            handleCancel(call, mutex, acquireOptions, id);
-        } else if (call.tryReserveWaitingCallCapacity()) {
-            acquire(call, mutex, caller -> mutex.acquire(key, acquireOptions, caller), acquireOptions, id, mutex.now());
-        }
+        acquireOrCancel(call, mutex, body, List.of(key), id, false);
     }
 
-    private void handleAcquireSeveralKeys(Call call, Mutex mutex) {
+    /** Handles a request whose keys are in the body. */
+    private void handleAcquire(Call call, Mutex mutex) {
         RequestParams.parseQuery(call);
         RequestParams body = RequestParams.parseBody(
                 call,
@@ -146,23 +155,39 @@ final class MutexRoutes {
                 "keys",
                 "leaseDuration",
                 "wait",
+                "waitFor",
                 "autoRenew",
-                "requestId");
+                "requestId",
+                "hold");
         List<Key> keys = KeyGroup.inAcquisitionOrder(
                 body.requiredStrings("keys").stream().map(Key::new).toList());
-        AcquireOptions acquireOptions = parseAcquireOptions(body, mutex);
         Optional<CallerDigest> id =
                 body.optionalString("requestId").map(text -> IdempotencyCache.cacheKey(mutex.lockName(), keys, text));
+        if (!body.optionalBoolean("hold").orElse(false)) {
+            acquireOrCancel(call, mutex, body, keys, id, true);
+        } else if (keys.size() > 1 || id.isPresent() || body.optionalBoolean("autoRenew").isPresent()) {
+            throw new BadRequestException(
+                    "hold keeps one key for as long as its stream is open; send one key, without autoRenew and requestId");
+        } else {
+            hold(call, mutex, keys.getFirst(), parseRequest(call, body, mutex, true, Caller.STREAM));
+        }
+    }
+
+    private void acquireOrCancel(
+            Call call,
+            Mutex mutex,
+            RequestParams body,
+            List<Key> keys,
+            Optional<CallerDigest> id,
+            boolean hasKeysInBody) {
+        Caller caller = id.map(known -> new Caller(Caller.Kind.REQUEST, known.toHex()))
+                .orElse(Caller.IDENTIFIED_BY_LEASE_ID_ONLY);
+        Mutex.Request request =
+                parseRequest(call, body, mutex, body.optionalBoolean("autoRenew").orElse(false), caller);
         if (call.cancelsEarlierAcquire()) {
-            handleCancel(call, mutex, acquireOptions, id);
+            handleCancel(call, mutex, request.options(), id);
         } else if (call.tryReserveWaitingCallCapacity()) {
-            acquire(
-                    call,
-                    mutex,
-                    caller -> mutex.acquireAll(keys, acquireOptions, caller),
-                    acquireOptions,
-                    id,
-                    mutex.now());
+            acquire(new AcquireCall(call, mutex, keys, request, id, mutex.now(), hasKeysInBody));
         }
     }
 
@@ -186,16 +211,29 @@ final class MutexRoutes {
         call.response().setStatusCode(204).end();
     }
 
-    /** Starts acquiring the key or keys of one request. */
-    private interface Acquirer {
-        CompletableFuture<Outcome> start(Caller caller);
-    }
+    /**
+     * An acquire request that is being served.
+     *
+     * @param id the digest of its request id
+     * @param hasKeysInBody whether it came by the route whose response lists the token of each key
+     */
+    private record AcquireCall(
+            Call call,
+            Mutex mutex,
+            List<Key> keys,
+            Mutex.Request request,
+            Optional<CallerDigest> id,
+            Tick requestedAt,
+            boolean hasKeysInBody) {}
 
-    private static AcquireOptions parseAcquireOptions(RequestParams body, Mutex mutex) {
-        return new AcquireOptions(
-                body.leaseDuration(mutex.maxLeaseDuration()).orElse(mutex.leaseDuration()),
-                parseWait(body),
-                body.optionalBoolean("autoRenew").orElse(false));
+    private static Mutex.Request parseRequest(
+            Call call, RequestParams params, Mutex mutex, boolean autoRenew, Caller caller) {
+        Optional<Duration> leaseDuration = params.leaseDuration(mutex.maxLeaseDuration());
+        return new Mutex.Request(
+                new AcquireOptions(leaseDuration.orElse(mutex.leaseDuration()), parseWait(params), autoRenew),
+                caller,
+                call.waitedBefore(),
+                leaseDuration.isEmpty());
     }
 
     private static Duration parseWait(RequestParams body) {
@@ -216,40 +254,31 @@ final class MutexRoutes {
         return waitPolicy;
     }
 
-    private void acquire(
-            Call call,
-            Mutex mutex,
-            Acquirer acquirer,
-            AcquireOptions acquireOptions,
-            Optional<CallerDigest> id,
-            Tick requestedAt) {
-        CachedRequest earlier =
-                id.flatMap(known -> idempotencyCache.find(known, mutex.now())).orElse(null);
+    private void acquire(AcquireCall acquire) {
+        Call call = acquire.call();
+        Mutex mutex = acquire.mutex();
+        AcquireOptions acquireOptions = acquire.request().options();
+        CachedRequest earlier = acquire.id()
+                .flatMap(known -> idempotencyCache.find(known, mutex.now()))
+                .orElse(null);
         if (earlier != null) {
-            handleRetry(call, mutex, acquirer, acquireOptions, id.orElseThrow(), earlier, requestedAt);
+            handleRetry(acquire, earlier);
             return;
         }
         CompletableFuture<Outcome> outcome = handleOutcome(
                 call,
-                acquirer.start(id.map(known -> new Caller(Caller.Kind.REQUEST, known.toHex()))
-                        .orElse(Caller.IDENTIFIED_BY_LEASE_ID_ONLY)),
-                lease -> respondWithLease(call, 201, lease, mutex, requestedAt),
-                refused -> call.reject(toProblem(refused, mutex)));
-        id.ifPresent(known -> idempotencyCache.remember(known, acquireOptions, outcome, mutex::now));
+                acquire.hasKeysInBody() ? mutex.acquireAll(acquire.keys(), acquire.request()) : mutex.acquire(acquire.keys().getFirst(), acquire.request()),
+                lease -> respondWithLease(acquire, 201, lease),
+                refused -> call.reject(toProblem(refused, acquire)));
+        acquire.id().ifPresent(known -> idempotencyCache.remember(known, acquireOptions, outcome, mutex::now));
         call.clientPid().ifPresent(pid -> frozenClientCanceller.trackAcquireRequest(pid, acquireOptions, outcome));
     }
 
     /** Handles a retry, which is an acquire request whose request id has been seen before. */
-    private void handleRetry(
-            Call call,
-            Mutex mutex,
-            Acquirer acquirer,
-            AcquireOptions acquireOptions,
-            CallerDigest requestDigest,
-            CachedRequest earlierRequest,
-            Tick requestedAt) {
+    private void handleRetry(AcquireCall acquire, CachedRequest earlierRequest) {
+        Call call = acquire.call();
         CompletableFuture<Outcome> outcome = earlierRequest.outcome();
-        if (!earlierRequest.acquireOptions().equals(acquireOptions)) {
+        if (!earlierRequest.acquireOptions().equals(acquire.request().options())) {
             call.reject(new Problem(
                     409, "Conflict", "this requestId was sent before with other parameters; use another requestId"));
         } else if (outcome == null) {
@@ -259,28 +288,29 @@ final class MutexRoutes {
                 switch (known.orElse(null)) {
                     case Outcome.Acquired(var lease)
                     when !lease.whenReleasedUnacknowledged().isDone() ->
-                        respondWithLease(call, 200, lease, mutex, requestedAt);
+                        respondWithLease(acquire, 200, lease);
                     case Outcome.Refused _,
                             Outcome.GroupRefused _,
                             Outcome.LimitReached _,
                             Outcome.Stopping _,
-                            Outcome.Cancelled _ -> call.reject(toProblem(known.orElseThrow(), mutex));
+                            Outcome.Cancelled _ -> call.reject(toProblem(known.orElseThrow(), acquire));
                     case null, default -> {
                         // The client of the earlier request disconnected while waiting, or without reading the
                         // response, so acquire again.
-                        idempotencyCache.forget(requestDigest, earlierRequest);
-                        acquire(call, mutex, acquirer, acquireOptions, Optional.of(requestDigest), requestedAt);
+                        idempotencyCache.forget(acquire.id().orElseThrow(), earlierRequest);
+                        acquire(acquire);
                     }
                 }
             });
         }
     }
 
-    private static void respondWithLease(Call call, int status, Grant lease, Mutex mutex, Tick requestedAt) {
+    private static void respondWithLease(AcquireCall acquire, int status, Grant lease) {
+        Call call = acquire.call();
         // Measure the wait before computing the validity. The client computes its deadline as the time of its request +
         // waitedMs + validForMs. If the validity were computed first, a process pause between the two steps would count
         // in both values, and the client would rely on the lock for too long.
-        long waitedNanos = mutex.now().leastSince(requestedAt);
+        long waitedNanos = acquire.mutex().now().leastSince(acquire.requestedAt());
         Duration validFor = lease.grantValidity();
         if (!validFor.isPositive()) {
             // The key was lost before the client could be told that it holds it. Treat that like a success response
@@ -296,30 +326,29 @@ final class MutexRoutes {
                 .put("validForMs", validFor.toMillis())
                 .put("waitedMs", waitedNanos / 1_000_000);
         LeaseRoutes.addMaxHoldField(json, lease);
-        if (lease instanceof KeyLease key) {
+        LeaseRoutes.addEndingField(json, lease);
+        lease.onlyKey().ifPresent(key -> {
+            json.put("fencingToken", key.fencingToken());
             key.slot().ifPresent(slot -> json.put("slot", slot));
             if (call.isFromHoldfastRun()) {
                 key.markHeldByHoldfastRun();
             }
-        }
+        });
         call.respond(status, json).onFailure(_ -> unread.run());
     }
 
     /** Handles a request that acquires a key and holds it for as long as its event stream stays open. */
-    private static void acquireAndHoldKeyWhileStreamIsOpen(Call call, Mutex mutex) {
+    private static void handleHold(Call call, Mutex mutex) {
         RequestParams query = RequestParams.parseQuery(call, "wait");
-        Key key = keyFromPath(call);
-        Duration wait = query.optionalDuration("wait", Duration.ZERO, RequestParams.MAX_WAIT)
-                .orElse(Duration.ZERO);
+        hold(call, mutex, keyFromPath(call), parseRequest(call, query, mutex, true, Caller.STREAM));
+    }
+
+    private static void hold(Call call, Mutex mutex, Key key, Mutex.Request request) {
         if (call.tryReserveWaitingCallCapacity()) {
-            AcquireOptions acquireOptions = new AcquireOptions(mutex.leaseDuration(), wait, true);
-            acquire(
+            handleOutcome(
                     call,
-                    mutex,
-                    key,
-                    acquireOptions,
-                    Caller.STREAM,
-                    lease -> LeaseRoutes.holdKeyWhileStreamIsOpen(call, lease),
+                    mutex.acquire(key, request),
+                    lease -> LeaseRoutes.holdKeyWhileStreamIsOpen(call, (KeyLease) lease),
                     refused -> call.reject(toProblem(refused, mutex)));
         }
     }
@@ -366,6 +395,18 @@ final class MutexRoutes {
         return outcome;
     }
 
+    /** Like {@link #toProblem(Outcome, Mutex)}, but names the lock and the key that a 409 is about. */
+    private static Problem toProblem(Outcome refused, AcquireCall acquire) {
+        Problem problem = toProblem(refused, acquire.mutex());
+        if (problem.status() == 409) {
+            Key key = refused instanceof Outcome.GroupRefused group
+                    ? group.key()
+                    : acquire.keys().getFirst();
+            problem.extensions().put("lock", acquire.mutex().lockName()).put("key", key.text());
+        }
+        return problem;
+    }
+
     /** Converts an unsuccessful acquisition to an error response that explains why the key was not acquired. */
     static Problem toProblem(Outcome refused, Mutex mutex) {
         boolean isMultiCluster = mutex.cluster().isPresent();
@@ -388,13 +429,7 @@ final class MutexRoutes {
                 Problem.unavailable("the sidecar is shutting down");
             case Outcome.Cancelled _ ->
                 Problem.unavailable("the request was cancelled, or its process has let a key expire");
-            case Outcome.GroupRefused(var key, var reason) -> {
-                Problem problem = toProblem(new Outcome.Refused(reason), mutex);
-                if (problem.status() == 409) {
-                    problem.extensions().put("key", key.text());
-                }
-                yield problem;
-            }
+            case Outcome.GroupRefused(var _, var reason) -> toProblem(new Outcome.Refused(reason), mutex);
             case Outcome.LimitReached(var limit) ->
                 new Problem(
                         429,

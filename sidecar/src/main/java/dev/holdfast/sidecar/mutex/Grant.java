@@ -21,6 +21,9 @@ public sealed interface Grant permits KeyLease, KeyGroup {
     /** The name of the key's lock. */
     String lock();
 
+    /** The lease of its key; empty if it has several. */
+    Optional<KeyLease> onlyKey();
+
     /** The options of the request that acquired the key. */
     AcquireOptions options();
 
@@ -38,6 +41,9 @@ public sealed interface Grant permits KeyLease, KeyGroup {
 
     /** Why the lease ended; empty while the key is held. */
     Optional<EndReason> endReason();
+
+    /** Why the validity that has been granted will not be extended; empty while renewals extend it. */
+    Optional<EndReason> endingReason();
 
     /** Completes when the key is not held any more. */
     CompletableFuture<Void> whenEnded();

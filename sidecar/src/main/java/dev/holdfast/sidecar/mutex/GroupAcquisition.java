@@ -1,5 +1,6 @@
 package dev.holdfast.sidecar.mutex;
 
+import java.util.function.BiFunction;
 import dev.holdfast.redlock.Acquisition;
 import dev.holdfast.redlock.Contender;
 import dev.holdfast.redlock.Lease;
@@ -30,9 +31,7 @@ final class GroupAcquisition {
 
     private final Redlock redlock;
     private final KeyLeaseRegistry keyLeaseRegistry;
-    private final AcquireOptions options;
-    private final Caller caller;
-    private final Tick startedAt;
+    private final BiFunction<Key, Contender.Listener, KeyWait> newKeyWait;
     private final List<KeyAcquisition> keyAcquisitions = new ArrayList<>();
     private final CompletableFuture<Outcome> result = new CompletableFuture<>();
     private final LeaseRegistrar registrar;
@@ -40,13 +39,13 @@ final class GroupAcquisition {
     private final AtomicInteger unfinishedTaskCount = new AtomicInteger();
 
     // These fields are accessed only by tasks that runSerially() runs, one at a time.
-    private @Nullable Contender currentContender;
+    private @Nullable KeyWait currentWait;
     private boolean isWatchingHoldersOfRemainingKeys;
     private boolean isFinished;
 
     /** Registers the lease of one key, after all keys of the group have been acquired. */
     interface LeaseRegistrar {
-        KeyLease register(Key key, KeyResumeState state, Lease lease);
+        KeyLease register(Key key, KeyResumeState.GroupRef group, Lease lease);
     }
 
     /**
@@ -58,15 +57,12 @@ final class GroupAcquisition {
             Redlock redlock,
             KeyLeaseRegistry keyLeaseRegistry,
             SequencedMap<Key, Lock> locks,
-            AcquireOptions options,
-            Caller caller,
+            BiFunction<Key, Contender.Listener, KeyWait> newKeyWait,
             LeaseRegistrar registrar) {
         this.redlock = redlock;
         this.keyLeaseRegistry = keyLeaseRegistry;
-        this.options = options;
-        this.caller = caller;
+        this.newKeyWait = newKeyWait;
         this.registrar = registrar;
-        this.startedAt = redlock.now();
         locks.forEach((key, lock) -> keyAcquisitions.add(new KeyAcquisition(keyAcquisitions.size(), key, lock)));
     }
 
@@ -99,14 +95,12 @@ final class GroupAcquisition {
     }
 
     private void startAcquiringKey(KeyAcquisition keyAcquisition) {
-        Duration left = options.waitTimeout().minusNanos(redlock.now().leastSince(startedAt));
-        currentContender =
-                redlock.contend(keyAcquisition.lock, left.isNegative() ? Duration.ZERO : left, keyAcquisition);
-        currentContender.start();
+        currentWait = newKeyWait.apply(keyAcquisition.key, keyAcquisition);
+        currentWait.start();
     }
 
     private void onResult(KeyAcquisition keyAcquisition, Acquisition acquisition) {
-        currentContender = null;
+        currentWait = null;
         if (!(acquisition instanceof Acquisition.Acquired(var lease))) {
             failAcquisition(keyAcquisition, acquisition);
         } else if (isFinished) {
@@ -157,7 +151,7 @@ final class GroupAcquisition {
         for (KeyAcquisition keyAcquisition : keyAcquisitions) {
             keyAcquisition.keyLease = registrar.register(
                     keyAcquisition.key,
-                    keyLeaseRegistry.newResumeState(options, caller, Optional.of(groupRef)),
+                    groupRef,
                     Objects.requireNonNull(keyAcquisition.engineLease));
             members.add(keyAcquisition.keyLease);
         }
@@ -182,8 +176,8 @@ final class GroupAcquisition {
             return;
         }
         isFinished = true;
-        if (currentContender != null) {
-            currentContender.withdraw();
+        if (currentWait != null) {
+            currentWait.withdraw();
         }
         for (KeyAcquisition keyAcquisition : keyAcquisitions) {
             if (keyAcquisition.engineLease != null) {

@@ -16,7 +16,7 @@ import java.util.function.BinaryOperator;
 import java.util.function.Function;
 
 /**
- * Several keys that an application holds under one lease id. Each is an ordinary lease with its own fencing token. When
+ * One or several keys that an application holds under one lease id. Each is an ordinary lease with its own fencing token. When
  * one ends, the group ends, and the others are released once their granted validity has ended. Thread-safe, and never
  * blocks.
  */
@@ -64,6 +64,11 @@ public final class KeyGroup implements Grant {
     }
 
     @Override
+    public Optional<KeyLease> onlyKey() {
+        return members.size() == 1 ? Optional.of(members.getFirst()) : Optional.empty();
+    }
+
+    @Override
     public String id() {
         return id;
     }
@@ -107,6 +112,11 @@ public final class KeyGroup implements Grant {
     }
 
     @Override
+    public Optional<EndReason> endingReason() {
+        return members.stream().flatMap(member -> member.endingReason().stream()).findFirst();
+    }
+
+    @Override
     public CompletableFuture<Void> whenEnded() {
         return endReason.thenRun(() -> {});
     }
@@ -119,7 +129,7 @@ public final class KeyGroup implements Grant {
 
     @Override
     public CompletableFuture<ReleaseResult> release(Optional<Duration> keepFor) {
-        if (keepFor.isPresent()) {
+        if (keepFor.isPresent() && members.size() > 1) {
             throw new BadRequestException("keepFor is only for a single key; release this lease without it");
         }
         return applyToAllAndTakeWorst(

@@ -148,6 +148,11 @@ public final class KeyLease implements Grant {
         return key;
     }
 
+    @Override
+    public Optional<KeyLease> onlyKey() {
+        return Optional.of(this);
+    }
+
     public boolean autoRenew() {
         return options.autoRenew();
     }
@@ -252,6 +257,17 @@ public final class KeyLease implements Grant {
         return endReason == null && !validFor().isPositive()
                 ? Optional.of(expiryReason())
                 : Optional.ofNullable(endReason);
+    }
+
+    @Override
+    public synchronized Optional<EndReason> endingReason() {
+        return handOverReason.or(
+                () -> lease.isPromisedUntilMaxHold() ? Optional.of(EndReason.MAX_HOLD) : Optional.empty());
+    }
+
+    /** How long the application may still rely on the validity that it has been granted. */
+    Duration remainingGrantedValidity() {
+        return lease.promisedFor();
     }
 
     @Override
@@ -583,6 +599,8 @@ public final class KeyLease implements Grant {
         LOST,
         /** The application held the key for longer than the lock's {@code maxHold}. */
         MAX_HOLD,
+        /** A person has ended the lease, with {@code kubectl holdfast revoke}. */
+        REVOKED,
         /** The lock's maximum number of {@code holders} was lowered, so this holder's slot no longer exists. */
         FEWER_HOLDERS,
         /** The caller is presumed dead, because no application container is running or all have restarted. */

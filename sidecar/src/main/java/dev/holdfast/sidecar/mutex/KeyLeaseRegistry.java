@@ -168,6 +168,21 @@ public final class KeyLeaseRegistry implements AutoCloseable {
         rejectWaiterCallbacks.forEach(Runnable::run);
     }
 
+    /** Hands over a key, together with all keys of its group. Returns the time until this key is released. */
+    Duration revoke(KeyLease lease) {
+        log.atInfo()
+                .addKeyValue("lock", lease.lock())
+                .addKeyValue("key", lease.key().text())
+                .addKeyValue("fencingToken", lease.fencingToken())
+                .log("key lease revoked");
+        lease.group()
+                .map(group -> groupsById.get(group.id()))
+                .map(KeyGroup::members)
+                .orElse(List.of(lease))
+                .forEach(member -> member.handOver(EndReason.REVOKED));
+        return lease.remainingGrantedValidity();
+    }
+
     boolean isStopping() {
         return stopping;
     }
@@ -208,13 +223,13 @@ public final class KeyLeaseRegistry implements AutoCloseable {
      * Creates the initial state of a newly acquired key. A key without {@code autoRenew} needs no confirmation that the
      * caller has received the response, because it expires anyway unless the caller renews it.
      */
-    KeyResumeState newResumeState(AcquireOptions options, Caller caller, Optional<KeyResumeState.GroupRef> group) {
+    KeyResumeState newResumeState(AcquireOptions options, Caller caller, Duration leaseDuration, Optional<KeyResumeState.GroupRef> group) {
         return new KeyResumeState(
                 newLeaseId(),
                 options,
                 caller,
                 wallClock.instant(),
-                options.leaseDuration(),
+                leaseDuration,
                 environment.now(),
                 !options.autoRenew(),
                 Optional.empty(),

@@ -1,5 +1,7 @@
 package dev.holdfast.sidecar.mutex;
 
+import java.util.Collections;
+import java.util.function.Supplier;
 import dev.holdfast.redlock.Acquisition;
 import dev.holdfast.redlock.Contender;
 import dev.holdfast.redlock.Lease;
@@ -34,7 +36,9 @@ public final class Mutex {
 
     private final Redlock redlock;
     private volatile Lock lock;
+    private volatile boolean settingsChangedSinceStart;
     private final KeyLeaseRegistry keyLeaseRegistry;
+    private final WaitingCalls waitingCalls;
     private volatile Duration maxLeaseDuration;
 
     /**
@@ -50,6 +54,7 @@ public final class Mutex {
         this.redlock = redlock;
         this.lock = lock;
         this.keyLeaseRegistry = keyLeaseRegistry;
+        this.waitingCalls = new WaitingCalls(redlock::now, keyLeaseRegistry.maxKeys());
     }
 
     /** The lock's name. */
@@ -58,17 +63,19 @@ public final class Mutex {
     }
 
     /**
-     * Changes the settings for later acquisitions. The new {@code maxHold} also applies to keys that are held. If the
+     * Changes the settings for waiting and later acquisitions. The new {@code maxHold} also applies to keys that are held. If the
      * lock allows fewer holders now, those in higher slots hand over.
      *
      * @throws IllegalArgumentException if the settings do not fit each other or the node set. Then nothing changes
      */
     public void applySettings(Lock updated) {
         redlock.check(updated);
+        settingsChangedSinceStart = true;
         lock = updated;
         keyLeaseRegistry.heldLeases().stream()
                 .filter(held -> held.lock().equals(updated.name()))
                 .forEach(held -> held.applySettings(updated));
+        waitingCalls.calls().forEach(KeyWait::applySettings);
     }
 
     /** Sets the maximum lease duration for later requests. A lease that is already held keeps its duration. */
@@ -116,6 +123,25 @@ public final class Mutex {
         return keyLeaseRegistry.isStopping();
     }
 
+    /** The keys for which calls of this pod wait, or have timed out within the last minute. */
+    public List<WaitingKey> waitingKeys() {
+        return waitingCalls.keys();
+    }
+
+    /**
+     * Ends this pod's lease on a key as {@code maxHold} does: its validity is no longer extended, and the key is
+     * released when the granted validity has ended. If the key was acquired together with others, they all end.
+     *
+     * @return the time until the release; empty if this pod does not hold the key with this fencing token
+     */
+    public Optional<Duration> revoke(Key key, long fencingToken) {
+        return keyLeaseRegistry.heldLeases().stream()
+                .filter(held ->
+                        held.lock().equals(lockName()) && held.key().equals(key) && held.fencingToken() == fencingToken)
+                .findFirst()
+                .map(keyLeaseRegistry::revoke);
+    }
+
     /** Reads the key's current holder in each slot from a quorum of Redis nodes. */
     public CompletableFuture<List<Inspection>> inspect(Key key) {
         Lock keyLock = engineLockFor(key, lock.leaseDuration());
@@ -137,9 +163,14 @@ public final class Mutex {
      * @throws BadRequestException if the lease is too short or too long. The message says what is allowed
      */
     public CompletableFuture<Outcome> acquire(Key key, AcquireOptions options, Caller caller) {
-        Lock settingsAtRequest = lock;
+        return acquire(key, new Request(options, caller, Duration.ZERO, false));
+    }
+
+    /** Like {@link #acquire(Key, AcquireOptions, Caller)}, for a request that may continue an earlier one. */
+    public CompletableFuture<Outcome> acquire(Key key, Request request) {
+        AcquireOptions options = request.options();
         boolean spansLeases =
-                caller.kind() == Caller.Kind.OWNER && options.leaseDuration().compareTo(maxLeaseDuration) > 0;
+                request.caller().kind() == Caller.Kind.OWNER && options.leaseDuration().compareTo(maxLeaseDuration) > 0;
         Lock keyLock = engineLockFor(key, spansLeases ? maxLeaseDuration : options.leaseDuration());
         BadRequestException.wrapValidation(() -> redlock.check(keyLock));
         if (keyLeaseRegistry.isStopping()) {
@@ -150,14 +181,10 @@ public final class Mutex {
         }
         CompletableFuture<Outcome> result = new CompletableFuture<>();
         AtomicBoolean decided = new AtomicBoolean();
-        Contender contender = redlock.contend(keyLock, options.waitTimeout(), new AcquisitionListener(acquisition -> {
+        KeyWait wait = newKeyWait(key, request, now(), Lock.MOST_HOLDERS, new AcquisitionListener(acquisition -> {
             decided.set(true);
             if (acquisition instanceof Acquisition.Acquired(var lease)) {
-                KeyLease held = registerLease(
-                        settingsAtRequest,
-                        key,
-                        keyLeaseRegistry.newResumeState(options, caller, Optional.empty()),
-                        lease);
+                KeyLease held = registerLease(key, request, Optional.empty(), lease);
                 completeAcquisition(held, result);
                 return held;
             }
@@ -167,11 +194,11 @@ public final class Mutex {
         }));
         result.whenComplete((_, _) -> {
             if (!decided.get()) { // The caller cancelled, or this process is stopping.
-                contender.withdraw();
+                wait.withdraw();
             }
         });
         keyLeaseRegistry.rejectOnStop(result);
-        contender.start();
+        wait.start();
         return result;
     }
 
@@ -179,42 +206,61 @@ public final class Mutex {
      * Acquires all of these keys, or none. The wait timeout applies to all of them together. Cancelling the future ends
      * the wait and releases the keys.
      *
-     * @throws BadRequestException if the lock allows several holders, or if the lease duration or the number of keys is
-     *     out of range. The message says what is allowed
+     * @throws BadRequestException if there are several keys and the lock allows several holders, or if the lease
+     *     duration or the number of keys is out of range. The message says what is allowed
      */
-    public CompletableFuture<Outcome> acquireAll(List<Key> keys, AcquireOptions options, Caller caller) {
-        Lock settingsAtRequest = lock;
+    public CompletableFuture<Outcome> acquireAll(List<Key> keys, Request request) {
+        List<Key> ordered = KeyGroup.inAcquisitionOrder(keys);
+        int maxHolders = ordered.size() == 1 ? Lock.MOST_HOLDERS : 1;
         SequencedMap<Key, Lock> locks = new LinkedHashMap<>();
-        for (Key key : KeyGroup.inAcquisitionOrder(keys)) {
-            Lock keyLock = engineLockFor(key, options.leaseDuration());
+        for (Key key : ordered) {
+            Lock keyLock = engineLockFor(key, request.options().leaseDuration());
             BadRequestException.wrapValidation(() -> redlock.check(keyLock));
-            if (keyLock.holders() > 1) {
+            if (keyLock.holders() > maxHolders) {
                 throw new BadRequestException("lock \"" + lockName() + "\" has " + keyLock.holders()
                         + " holders for each key; several keys at once need a lock with holders: 1");
             }
             locks.put(key, keyLock);
         }
+        Tick startedAt = now();
         return new GroupAcquisition(
                         redlock,
                         keyLeaseRegistry,
                         locks,
-                        options,
-                        caller,
-                        (key, state, lease) -> registerLease(settingsAtRequest, key, state, lease))
+                        (key, listener) -> newKeyWait(key, request, startedAt, maxHolders, listener),
+                        (key, group, lease) -> registerLease(key, request, Optional.of(group), lease))
                 .start();
     }
 
     /**
-     * Wraps a newly acquired engine lease, saves and registers it, and starts its deadline timer.
+     * Prepares the wait for one key.
      *
-     * @param settingsAtRequest the lock's settings at the time of the request
+     * @param maxHolders how many slots the call may use, whatever the lock allows
      */
-    private KeyLease registerLease(Lock settingsAtRequest, Key key, KeyResumeState state, Lease lease) {
-        KeyLease held = new KeyLease(settingsAtRequest, this::maxLeaseDuration, key, state, lease, keyLeaseRegistry);
+    private KeyWait newKeyWait(Key key, Request request, Tick startedAt, int maxHolders, Contender.Listener listener) {
+        Supplier<Lock> currentLock = () -> {
+            Lock keyLock = engineLockFor(key, Collections.min(List.of(leaseDurationOf(request), maxLeaseDuration)));
+            return keyLock.holders() > maxHolders ? keyLock.withHolders(maxHolders) : keyLock;
+        };
+        KeyWait.Timing timing = new KeyWait.Timing(startedAt, request.options().waitTimeout(), request.waitedBefore());
+        return new KeyWait(redlock, waitingCalls, key, currentLock, timing, listener);
+    }
+
+    private Duration leaseDurationOf(Request request) {
+        return request.usesDefaultLeaseDuration()
+                ? lock.leaseDuration()
+                : request.options().leaseDuration();
+    }
+
+    /** Wraps a newly acquired engine lease, saves and registers it, and starts its deadline timer. */
+    private KeyLease registerLease(Key key, Request request, Optional<KeyResumeState.GroupRef> group, Lease lease) {
+        KeyResumeState state =
+                keyLeaseRegistry.newResumeState(request.options(), request.caller(), leaseDurationOf(request), group);
+        KeyLease held = new KeyLease(lock, this::maxLeaseDuration, key, state, lease, keyLeaseRegistry);
         held.saveResumeState();
         keyLeaseRegistry.add(held);
         held.scheduleRenewalDeadline();
-        if (!lock.equals(settingsAtRequest)) { // The settings changed while the caller was waiting.
+        if (settingsChangedSinceStart) { // The lease may have been acquired with earlier settings.
             held.applySettings(lock);
         }
         return held;
@@ -318,13 +364,22 @@ public final class Mutex {
      * The options of a request to acquire a key.
      *
      * @param leaseDuration if this process crashes, the lease expires after this time at most
-     * @param waitTimeout how long to wait while another caller holds the key. Zero tries once.
+     * @param waitTimeout how long to wait while a live caller holds the key. Zero does not wait for it.
      *     {@code Contender.WHILE_VANISHED} waits only while that holder appears to have crashed
      * @param autoRenew if false, the application must renew within {@code leaseDuration}, or it loses the key. If true,
      *     this process renews the key until the application releases it, {@code maxHold} is reached, or no application
      *     container is running
      */
     public record AcquireOptions(Duration leaseDuration, Duration waitTimeout, boolean autoRenew) {}
+
+    /**
+     * A request to acquire keys.
+     *
+     * @param waitedBefore how long the caller has been waiting in earlier requests, whose place in the queue it gets
+     * @param usesDefaultLeaseDuration whether the lease duration is the lock's, and so changes with it during the wait
+     */
+    public record Request(
+            AcquireOptions options, Caller caller, Duration waitedBefore, boolean usesDefaultLeaseDuration) {}
 
     /** The result of a request to acquire one or several keys. */
     public sealed interface Outcome {

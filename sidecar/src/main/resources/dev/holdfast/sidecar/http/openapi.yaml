@@ -478,10 +478,11 @@ paths:
     post:
       operationId: acquireKey
       tags: [keys]
-      summary: Acquire a key for a time
+      summary: Acquire a key that is in the path
       description: |
-        The key is free again when you release it, when you have not renewed it for `leaseDuration`, or when this sidecar has been
-        down for that long. If you close the connection while you wait, or before you have read the response, the key is released.
+        This call does the same as `POST /v1/locks/{lock}/acquire` with one key, and its fields mean the same. Prefer that call, because a mistake in the encoding of the path gives you another key.
+      parameters:
+        - $ref: "#/components/parameters/Waited"
       requestBody:
         required: false
         description: At most 4096 bytes.
@@ -492,33 +493,14 @@ paths:
               additionalProperties: false
               properties:
                 leaseDuration:
-                  description: |
-                    From 100ms to the maxLeaseDuration of the lock or its node set. The default is the lock's leaseDuration. To hold the key for longer,
-                    renew it, or set `autoRenew`.
                   $ref: "#/components/schemas/Duration"
                 wait:
-                  description: |
-                    How long to wait while another caller holds the key, from 0s to 5m. The default is 0s. If the last holder
-                    failed without releasing the key, the call also waits for the lock's lockDelay.
                   $ref: "#/components/schemas/Duration"
                 waitFor:
-                  description: |
-                    Set this instead of `wait` to wait only for a holder that has crashed. The call waits for about one lease of that holder at most.
-                    With `overdue`, the call fails at once if the holder's lease is not yet due to expire, even if the holder releases the key a moment later.
-                    With `vanished`, the call fails only when the holder next renews its lease, which shows that the holder is alive. If the holder releases the key before that, the call gets the key.
                   type: string
                   enum: [vanished, overdue]
-                autoRenew:
-                  description: |
-                    With true, the sidecar renews the key until you release it, until `maxHold` has passed, or until all containers of the application
-                    are down or have restarted. The key is not released when a single process dies. If you need that behavior, use `hold`. With false, the default, the application
-                    must renew the key.
-                  type: boolean
+                autoRenew: {type: boolean}
                 requestId:
-                  description: |
-                    An idempotency key of your choice. If the response did not arrive, send the same request again, and you get the same
-                    lease with status 200. The sidecar remembers the id while the call waits, while the key is held, and for one leaseDuration
-                    afterwards. Of the ids whose leases have ended, it remembers only the latest 10,000.
                   type: string
                   pattern: "^[A-Za-z0-9_-]{1,64}$"
             example: {wait: 5s}
@@ -545,9 +527,7 @@ paths:
         "403": {$ref: "#/components/responses/ForeignHost"}
         "404": {$ref: "#/components/responses/UnknownLock"}
         "409":
-          description: |
-            Another caller holds the key, several callers compete for it, or its last holder released it with `keepFor`. If the response has no field `holder`,
-            the cause is your `requestId` instead. You have sent it before with other parameters, or its lease has ended. In that case, use another `requestId`.
+          description: You do not hold the key. The reasons are the same as with keys in the body.
           content:
             application/problem+json:
               schema:
@@ -583,8 +563,7 @@ paths:
         - name: wait
           in: query
           description: |
-            How long to wait while another caller holds the key, from 0s to 5m. If the last holder failed without releasing the key, the call also waits for
-            the lock's lockDelay. The stream begins when you hold the key.
+            How long to wait for a live holder, from 0s to 5m, as in `POST /v1/locks/{lock}/acquire`. The stream begins when you hold the key.
           schema: {$ref: "#/components/schemas/Duration", default: 0s}
           example: 5s
       responses:
@@ -607,14 +586,14 @@ paths:
       tags: [keys]
       summary: Acquire one or several keys, all or none
       description: |
-        The sidecar acquires the keys in a fixed order, so two such calls never deadlock. While a call waits for one key, it keeps the keys that it has already acquired, so other callers cannot get them.
-        The lock must have `holders: 1`.
+        A key is free again when you release it, when you have not renewed it for `leaseDuration`, or when this sidecar has been
+        down for that long. If you close the connection while you wait, or before you have read the response, the key is released.
 
+        Several keys need a lock with `holders: 1`. The sidecar acquires them in a fixed order, so two such calls never deadlock. While a call waits for one key, it keeps the keys that it has already acquired, so other callers cannot get them.
         With the `leaseId`, you read, renew and release all keys together, but you cannot use `keepFor`. If one key is lost, the whole lease ends, and the other
         keys are released when their `validForMs` has passed. `maxHold` counts from the acquisition of the first key.
-
-        If the previous holder of the keys has crashed, its lease must expire first. So your call succeeds only if its `wait` covers a whole lease, or if you send it at least
-        one lease after the crash. The call then waits for `lockDelay` once for each key, one key after another.
+      parameters:
+        - $ref: "#/components/parameters/Waited"
       requestBody:
         required: true
         description: At most 32768 bytes.
@@ -630,23 +609,52 @@ paths:
                   type: array
                   items: {type: string}
                 leaseDuration:
+                  description: |
+                    From 100ms to the maxLeaseDuration of the lock or its node set. The default is the lock's leaseDuration. To hold the key for longer,
+                    renew it, or set `autoRenew`.
                   $ref: "#/components/schemas/Duration"
                 wait:
-                  description: How long the whole call may wait. The other fields mean the same as for a single key.
+                  description: |
+                    How long the whole call waits for live holders, from 0s to 5m. The default is 0s. If the holder's lease is overdue when that time ends,
+                    the call waits for up to one more lease, to be certain that the holder is gone, and takes over. After a holder that failed without releasing the key,
+                    the call also waits for the lock's lockDelay, once for each key. To wait for longer than 5m, repeat the request with the header `Holdfast-Waited-Ms`.
                   $ref: "#/components/schemas/Duration"
-                autoRenew: {type: boolean}
+                waitFor:
+                  description: |
+                    Set this instead of `wait` to wait only for a holder that has crashed. The call waits for about one lease of that holder at most.
+                    With `overdue`, the call fails at once if the holder's lease is not yet due to expire, even if the holder releases the key a moment later.
+                    With `vanished`, the call fails only when the holder next renews its lease, which shows that the holder is alive. If the holder releases the key before that, the call gets the key.
+                  type: string
+                  enum: [vanished, overdue]
+                autoRenew:
+                  description: |
+                    With true, the sidecar renews the key until you release it, until `maxHold` has passed, or until all containers of the application
+                    are down or have restarted. The key is not released when a single process dies. If you need that behavior, use `hold`. With false, the default, the application
+                    must renew the key.
+                  type: boolean
                 requestId:
+                  description: |
+                    An idempotency key of your choice. If the response did not arrive, send the same request again, and you get the same
+                    lease with status 200. The sidecar remembers the id while the call waits, while the key is held, and for one leaseDuration
+                    afterwards. Of the ids whose leases have ended, it remembers only the latest 10,000.
                   type: string
                   pattern: "^[A-Za-z0-9_-]{1,64}$"
+                hold:
+                  description: |
+                    With true, you hold one key for as long as the connection stays open. The response has status 200, and is the event stream of
+                    `GET /v1/locks/{lock}/keys/{key}/hold`. You cannot combine it with `autoRenew` or `requestId`.
+                  type: boolean
             example: {keys: [account-7, account-9], wait: 5s}
       responses:
         "200":
-          description: An earlier request with this requestId acquired the keys, and you still hold them.
+          description: An earlier request with this requestId acquired the keys, and you still hold them. With `hold`, the stream.
           headers:
             Location:
               description: The lease.
               schema: {type: string}
           content:
+            text/event-stream:
+              schema: {type: string}
             application/json:
               schema: {$ref: "#/components/schemas/AcquiredKeys"}
         "201":
@@ -662,7 +670,9 @@ paths:
         "403": {$ref: "#/components/responses/ForeignHost"}
         "404": {$ref: "#/components/responses/UnknownLock"}
         "409":
-          description: You hold none of the keys. `key` names the key that was refused, and the reasons are the same as for a single key.
+          description: |
+            You hold none of the keys. Another caller holds `key`, several callers compete for it, or its last holder released it with `keepFor`. If the response has no field `holder`,
+            the cause is your `requestId` instead. You have sent it before with other parameters, or its lease has ended. In that case, use another `requestId`.
           content:
             application/problem+json:
               schema:
@@ -673,11 +683,60 @@ paths:
         "415": {$ref: "#/components/responses/NotJson"}
         "429": {$ref: "#/components/responses/TooManyKeys"}
         "503": {$ref: "#/components/responses/NoQuorum"}
+  /v1/locks/{lock}/revoke:
+    parameters:
+      - $ref: "#/components/parameters/MutexLock"
+    post:
+      operationId: revokeKey
+      tags: [keys]
+      summary: End a lease of this pod, as maxHold does
+      description: |
+        `kubectl holdfast revoke` sends this request to the holder's sidecar. The lease gets no further validity, so its work is told to stop, and the key is released
+        when the validity that was granted has ended. If the lease has several keys, they all end. You may repeat the request.
+      requestBody:
+        required: true
+        description: At most 32768 bytes.
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              required: [key, fencingToken]
+              properties:
+                key: {type: string}
+                fencingToken:
+                  description: The token of the lease, so that the request cannot end that of a later holder.
+                  type: integer
+                  format: int64
+            example: {key: order-7, fencingToken: 1798861119736594}
+      responses:
+        "200":
+          description: The lease is ending.
+          content:
+            application/json:
+              schema:
+                type: object
+                additionalProperties: true
+                required: [freeInMs]
+                properties:
+                  freeInMs:
+                    description: The time until the key is released at the latest.
+                    type: integer
+                    format: int64
+        "400": {$ref: "#/components/responses/Mistake"}
+        "403": {$ref: "#/components/responses/ForeignHost"}
+        "404":
+          description: This pod has no such Mutex lock, or does not hold the key with this token.
+          content:
+            application/problem+json:
+              schema: {$ref: "#/components/schemas/Problem"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/NotJson"}
   /v1/leases:
     get:
       operationId: listLeases
       tags: [leases]
-      summary: The keys that this pod holds
+      summary: The keys that this pod holds or waits for
       description: This list is meant for people and for tools such as `kubectl holdfast keys`. It grants no validity, and contains no `leaseId`.
       parameters:
         - name: lock
@@ -1008,6 +1067,11 @@ components:
         letter case matters, and `ä` differs from `a` with a combining mark. Avoid the keys `.` and `..`, because HTTP clients remove them from a path.
       example: order-7
       schema: {type: string, minLength: 1}
+    Waited:
+      name: Holdfast-Waited-Ms
+      in: header
+      description: If this request continues the wait of earlier ones, the milliseconds since you sent the first. The request then gets that one's place in the queue.
+      schema: {type: integer, format: int64, minimum: 0}
     LeaseId:
       name: leaseId
       in: path
@@ -1385,6 +1449,7 @@ components:
           type: integer
           format: int64
           description: The lock's `maxHold`. Absent if the lock has none.
+        ending: {$ref: "#/components/schemas/Ending"}
     AcquiredKeys:
       type: object
       additionalProperties: true
@@ -1400,6 +1465,16 @@ components:
           format: int64
           description: The shortest validity of all keys.
         waitedMs: {type: integer, format: int64}
+        fencingToken:
+          type: integer
+          format: int64
+          description: The token, if you requested one key.
+        slot: {$ref: "#/components/schemas/Slot"}
+        maxHoldMs:
+          type: integer
+          format: int64
+          description: The lock's `maxHold`. Absent if the lock has none, or if the lease has several keys.
+        ending: {$ref: "#/components/schemas/Ending"}
     KeyState:
       type: object
       additionalProperties: true
@@ -1464,6 +1539,7 @@ components:
         since: {type: string, format: date-time}
         slot: {$ref: "#/components/schemas/Slot"}
         reason: {$ref: "#/components/schemas/Ending"}
+        ending: {$ref: "#/components/schemas/Ending"}
     LeaseOfKeys:
       type: object
       additionalProperties: true
@@ -1479,6 +1555,12 @@ components:
         renewed:
           type: boolean
           description: Whether the renewal succeeded. Present only in the response to `renew`.
+        slot: {$ref: "#/components/schemas/Slot"}
+        maxHoldMs:
+          type: integer
+          format: int64
+          description: The lock's `maxHold`. Absent if the lock has none, or if the lease has several keys.
+        ending: {$ref: "#/components/schemas/Ending"}
     HeldKeys:
       type: object
       additionalProperties: true
@@ -1487,6 +1569,24 @@ components:
         leases:
           type: array
           items: {$ref: "#/components/schemas/HeldKey"}
+        waiting:
+          type: array
+          items: {$ref: "#/components/schemas/WaitingKey"}
+    WaitingKey:
+      type: object
+      additionalProperties: true
+      required: [lock, key, calls, blockedForMs]
+      properties:
+        lock: {type: string}
+        key: {type: string}
+        calls:
+          type: integer
+          format: int64
+          description: How many requests wait for the key in this sidecar. A key stays in the list for a minute after the last one has timed out.
+        blockedForMs:
+          type: integer
+          format: int64
+          description: For how long requests with a `wait` have been waiting or timing out without the key getting a new holder.
     HeldKey:
       type: object
       additionalProperties: true
@@ -1502,6 +1602,7 @@ components:
           description: How long the lease lasts without a renewal. A hand-over may end it sooner.
         since: {type: string, format: date-time}
         slot: {$ref: "#/components/schemas/Slot"}
+        ending: {$ref: "#/components/schemas/Ending"}
     RenewedLease:
       type: object
       additionalProperties: true
@@ -1521,11 +1622,13 @@ components:
           type: integer
           format: int64
           description: The lock's `maxHold`. Absent if the lock has none.
+        ending: {$ref: "#/components/schemas/Ending"}
     Ending:
       type: string
-      enum: [released, expired, lost, max-hold, fewer-holders, abandoned, stopped, restarted]
+      enum: [released, expired, lost, max-hold, revoked, fewer-holders, abandoned, stopped, restarted]
       description: |
-        Why you do not hold the key any more. `expired`: the application did not renew the key in time. `lost`: too few Redis nodes renewed it.
+        As `reason`, why you do not hold the key any more. As `ending`, why the validity in this response is the last that the lease gets.
+        `revoked`: a person ended the lease. `expired`: the application did not renew the key in time. `lost`: too few Redis nodes renewed it.
         `restarted`: the sidecar restarted, and either you had acquired the key with `hold`, or you did not use its `leaseId` in time.
     LeaderName:
       type: object
@@ -1578,9 +1681,10 @@ components:
           oneOf:
             - $ref: "#/components/schemas/Holder"
             - type: "null"
+        lock: {type: string}
         key:
           type: string
-          description: The key that was refused. Present only if the request named several keys.
+          description: The key that was refused.
         retryAfterMs:
           type: integer
           format: int64

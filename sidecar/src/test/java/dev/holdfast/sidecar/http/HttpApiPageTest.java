@@ -64,6 +64,10 @@ class HttpApiPageTest {
     private String adapt(String line) throws Exception {
         String here = line.replace(SERVER, "http://127.0.0.1:" + pods.portOfA)
                 .replace("\"leaseDuration\":\"30s\"", "\"leaseDuration\":\"2s\"");
+        if (here.contains("/revoke")) {
+            long token = pods.acquireKey(pods.portOfA, "order-7", "").getLong("fencingToken");
+            return here.replaceAll("\\d{16}", Long.toString(token));
+        }
         if (!here.contains(LEASE)) {
             return here;
         }

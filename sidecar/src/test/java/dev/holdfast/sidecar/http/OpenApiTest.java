@@ -131,6 +131,7 @@ class OpenApiTest {
         resign(413, pods.portOfA, "payments", "x".repeat(5000));
         keys();
         severalKeys();
+        revocations();
         leases();
         releaseByPost();
         dapr();
@@ -249,6 +250,16 @@ class OpenApiTest {
         get(200, LEASE, "/v1/leases/" + id, pods.portOfA);
         post(200, LEASE + "/renew", "/v1/leases/" + id + "/renew", "");
         delete(204, id);
+    }
+
+    private void revocations() throws Exception {
+        long token = pods.acquireKey(pods.portOfA, "x", "{}").getLong("fencingToken");
+        String path = "/v1/locks/orders/revoke";
+        post(400, LOCK + "/revoke", path, "{\"key\":\"x\"}");
+        post(404, LOCK + "/revoke", path, "{\"key\":\"x\",\"fencingToken\":1}");
+        post(413, LOCK + "/revoke", path, "x".repeat(33_000));
+        post(200, LOCK + "/revoke", path, "{\"key\":\"x\",\"fencingToken\":" + token + "}");
+        await().until(() -> pods.held().isEmpty());
     }
 
     private void leases() throws Exception {
