@@ -12,6 +12,7 @@ import java.time.format.DateTimeFormatter;
 import java.time.format.DateTimeFormatterBuilder;
 import java.util.Map;
 import java.util.Set;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.event.Level;
 
@@ -30,6 +31,9 @@ record LogEvent(
 
     private static final Set<String> RESERVED_FIELD_NAMES = Set.of("time", "level", "logger", "message", "exception");
     private static final JsonFactory JSON_FACTORY = new JsonFactory();
+
+    /** Matches a value that the text format can show without quotes. */
+    private static final Pattern BARE_VALUE = Pattern.compile("[^\\p{C}\\p{Z}\"=\\\\]+");
 
     /** Formats timestamps as RFC 3339, in UTC, with millisecond precision. */
     private static final DateTimeFormatter TIMESTAMP_FORMAT =
@@ -60,7 +64,7 @@ record LogEvent(
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
-        return text.toString();
+        return VisibleText.escape(text.toString());
     }
 
     private static void writeValue(JsonGenerator generator, @Nullable Object value) throws IOException {
@@ -85,6 +89,7 @@ record LogEvent(
     /**
      * Formats the event as a human-readable line, such as
      * {@code 2026-11-24T01:02:03.004Z INFO election: leading lock=payments}. A stack trace follows on separate lines.
+     * Line breaks and invisible characters are escaped, and a value that is not a single word is a JSON string.
      */
     String toText() {
         StringBuilder text = new StringBuilder(TIMESTAMP_FORMAT.format(time))
@@ -93,18 +98,31 @@ record LogEvent(
                 .append(' ')
                 .append(logger)
                 .append(": ")
-                .append(message);
-        fields.forEach((key, value) -> text.append(' ').append(key).append('=').append(value));
+                .append(VisibleText.escape(message));
+        fields.forEach((key, value) ->
+                text.append(' ').append(quoteIfNeeded(key)).append('=').append(quoteIfNeeded(String.valueOf(value))));
         if (exception != null) {
             text.append(System.lineSeparator()).append(stackTrace(exception));
         }
         return text.toString();
     }
 
-    /** Returns the exception's stack trace, including all causes. */
+    private static String quoteIfNeeded(String value) {
+        return BARE_VALUE.matcher(value).matches() ? value : VisibleText.quote(value);
+    }
+
+    /** Returns the exception's stack trace, including all causes. Each exception's message stays on one line. */
     private static String stackTrace(Throwable exception) {
         StringWriter text = new StringWriter();
-        exception.printStackTrace(new PrintWriter(text, true));
+        exception.printStackTrace(new PrintWriter(text) {
+            // Throwable prints each of its lines with this method, indented by tabs.
+            @Override
+            public void println(@Nullable Object line) {
+                String indented = String.valueOf(line);
+                String content = indented.stripLeading();
+                println("\t".repeat(indented.length() - content.length()) + VisibleText.escape(content));
+            }
+        });
         return text.toString().stripTrailing();
     }
 }

@@ -13,13 +13,17 @@ import java.time.Instant;
 import java.time.ZoneOffset;
 import java.util.List;
 import java.util.Map;
+import java.util.Random;
 import java.util.function.Function;
 import org.junit.jupiter.api.Test;
 import org.slf4j.Logger;
+import org.slf4j.event.Level;
 import org.slf4j.helpers.BasicMDCAdapter;
 
 /** The lines that calls to a logger produce. */
 class LoggersTest {
+
+    private static final ObjectMapper MAPPER = new ObjectMapper();
 
     private final ByteArrayOutputStream written = new ByteArrayOutputStream();
     private final BasicMDCAdapter context = new BasicMDCAdapter();
@@ -42,7 +46,7 @@ class LoggersTest {
 
     private Map<String, Object> onlyLine() throws IOException {
         assertThat(lines()).hasSize(1);
-        return new ObjectMapper().readValue(lines().getFirst(), new TypeReference<>() {});
+        return MAPPER.readValue(lines().getFirst(), new TypeReference<>() {});
     }
 
     @Test
@@ -146,5 +150,57 @@ class LoggersTest {
                 .log("leading");
 
         assertThat(lines()).containsExactly("2026-11-24T01:02:03.000Z INFO election: leading lock=payments votes=2");
+    }
+
+    @Test
+    void textFormatShowsLineBreaksAndInvisibleCharacters() {
+        String key = "K\u00e4fer\nERROR \u001b[31m\u200b\u202e\u00a0\u2028";
+        String shown = "K\u00e4fer\\nERROR \\u001b[31m\\u200b\\u202e\\u00a0\\u2028";
+
+        logger(LogEvent::toText, "")
+                .atWarn()
+                .addKeyValue("key", key)
+                .addKeyValue("other", "a lock=b")
+                .addKeyValue("empty", "")
+                .log("lost {}", key);
+
+        assertThat(lines())
+                .containsExactly(
+                        "2026-11-24T01:02:03.000Z WARN election: lost %s key=\"%s\" other=\"a lock=b\" empty=\"\""
+                                .formatted(shown, shown));
+    }
+
+    @Test
+    void messageOfAnExceptionCannotAddLinesToItsStackTrace() {
+        var failure = new IllegalStateException("a\nERROR b", new IOException("c\n\tat d"));
+        failure.addSuppressed(new IOException("e\r\u001b"));
+
+        logger(LogEvent::toText, "").error("failed", failure);
+
+        assertThat(lines())
+                .filteredOn(line -> !line.matches("\t+(at \\S+\\(.*\\)|\\.\\.\\. \\d+ more)"))
+                .containsExactly(
+                        "2026-11-24T01:02:03.000Z ERROR election: failed",
+                        "java.lang.IllegalStateException: a\\nERROR b",
+                        "\tSuppressed: java.io.IOException: e\\u000d\\u001b",
+                        "Caused by: java.io.IOException: c\\n\\tat d");
+    }
+
+    @Test
+    void anyValueIsVisibleAndCanBeReadBackInBothFormats() throws IOException {
+        var random = new Random(1);
+        for (int i = 0; i < 2000; i++) {
+            var builder = new StringBuilder();
+            random.ints(random.nextInt(6), 0, new int[] {0x80, 0x2100, 0x110000}[i % 3])
+                    .forEach(builder::appendCodePoint);
+            String key = builder.toString();
+            var event = new LogEvent(Instant.EPOCH, Level.INFO, "keys", "held", Map.of("key", key), null);
+
+            assertThat(event.toText() + event.toJson()).doesNotContainPattern("[\\p{C}\\p{Z}&&[^ ]]");
+            assertThat(MAPPER.readTree(event.toJson()).path("key").asText()).isEqualTo(key);
+            String value = event.toText().split(" key=", 2)[1];
+            assertThat(value.startsWith("\"") ? MAPPER.readValue(value, String.class) : value)
+                    .isEqualTo(key);
+        }
     }
 }
