@@ -42,6 +42,10 @@
     </dependency>
     <dependency>
       <groupId>dev.holdfast</groupId>
+      <artifactId>holdfast-logging</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>dev.holdfast</groupId>
       <artifactId>holdfast-redlock</artifactId>
     </dependency>
     <dependency>
@@ -103,7 +107,7 @@
           </to>
           <container>
             <!-- It ends with the command, so that the container's arguments are only options. -->
-            <entrypoint>java,--enable-native-access=ALL-UNNAMED,-XX:+UseSerialGC,-XX:TieredStopAtLevel=1,-Xmx128m,-Dholdfast.home=/app,-cp,/app/classpath/*:/app/libs/*,dev.holdfast.local.LocalMain,local</entrypoint>
+            <entrypoint>java,--enable-native-access=ALL-UNNAMED,-XX:+UseSerialGC,-XX:TieredStopAtLevel=1,-Xms32m,-Xmx512m,-Dholdfast.home=/app,-cp,/app/classpath/*:/app/libs/*,dev.holdfast.local.LocalMain,local</entrypoint>
             <environment>
               <HOLDFAST_LOG_FORMAT>text</HOLDFAST_LOG_FORMAT>
             </environment>

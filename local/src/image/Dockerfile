@@ -12,5 +12,5 @@ COPY --from=build /holdfast/local/target/holdfast-local-*.jar /app/classpath/
 COPY examples/leader-election/lock.yaml /app/examples/leader-election/
 ENV HOLDFAST_LOG_FORMAT=text
 USER 65532:65532
-ENTRYPOINT ["java", "--enable-native-access=ALL-UNNAMED", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Xmx128m", "-Dholdfast.home=/app", \
+ENTRYPOINT ["java", "--enable-native-access=ALL-UNNAMED", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Xms32m", "-Xmx512m", "-Dholdfast.home=/app", \
     "-cp", "/app/classpath/*:/app/libs/*", "dev.holdfast.local.LocalMain", "local"]

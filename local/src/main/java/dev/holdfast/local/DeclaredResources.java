@@ -87,8 +87,9 @@ record DeclaredResources(List<DeclaredNodeSet> nodeSets, List<DeclaredLock> lock
         var nodeSets = new LinkedHashMap<String, DeclaredNodeSet>();
         var documentsOfLocks = new LinkedHashMap<Metadata, YamlDocument>();
         var names = new HashMap<String, Metadata>();
+        var limits = new YamlLimits();
         for (var file : files) {
-            for (var document : flattenLists(YamlDocument.readAll(file))) {
+            for (var document : flattenLists(YamlDocument.readAll(file, limits))) {
                 if (belongsToOtherApiGroup(document)) {
                     continue;
                 }

@@ -29,9 +29,10 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collection;
-import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.yaml.snakeyaml.LoaderOptions;
@@ -44,6 +45,7 @@ import org.yaml.snakeyaml.nodes.Node;
 import org.yaml.snakeyaml.nodes.ScalarNode;
 import org.yaml.snakeyaml.nodes.SequenceNode;
 import org.yaml.snakeyaml.nodes.Tag;
+import org.yaml.snakeyaml.reader.ReaderException;
 
 /**
  * One document of a YAML file, which Jackson reads into records. Every error names the file, the line and the field.
@@ -52,14 +54,12 @@ final class YamlDocument {
     private static final ObjectMapper MAPPER = createStrictMapper();
 
     private final YamlText file;
-    /** The document's YAML nodes by path, such as {@code spec.ports[0].name}. The root has the empty path. */
-    private final Map<String, Node> yamlNodesByPath = new HashMap<>();
-
+    private final Node root;
     private final JsonNode json;
 
     private YamlDocument(YamlText file, Node root, Object value) throws UsageException {
         this.file = file;
-        indexYamlNodesByPath("", root);
+        this.root = root;
         try {
             this.json = MAPPER.valueToTree(value);
         } catch (IllegalArgumentException _) {
@@ -67,37 +67,50 @@ final class YamlDocument {
         }
     }
 
-    private void indexYamlNodesByPath(String path, Node node) throws UsageException {
-        yamlNodesByPath.put(path, node);
-        if (node.isTwoStepsConstruction()) {
-            throw invalidFieldError(path, "contains itself; remove the alias");
+    /** Returns the YAML node at a path, such as {@code spec.ports[0].name}. The root has the empty path. */
+    private @Nullable Node nodeAt(String path) {
+        return path.isEmpty() ? root : descend(root, "." + path);
+    }
+
+    private static @Nullable Node descend(Node node, String path) {
+        if (path.isEmpty()) {
+            return node;
         }
+        var children = new LinkedHashMap<String, Node>();
         if (node instanceof MappingNode mapping) {
             for (var field : mapping.getValue()) {
-                var name = field.getKeyNode() instanceof ScalarNode key ? key.getValue() : "?";
-                indexYamlNodesByPath((path.isEmpty() ? "" : path + ".") + name, field.getValueNode());
+                if (field.getKeyNode() instanceof ScalarNode key) {
+                    children.put("." + key.getValue(), field.getValueNode());
+                }
             }
         }
         if (node instanceof SequenceNode list) {
-            for (int i = 0; i < list.getValue().size(); i++) {
-                indexYamlNodesByPath(path + "[" + i + "]", list.getValue().get(i));
-            }
+            list.getValue().forEach(entry -> children.put("[" + children.size() + "]", entry));
         }
+        // A name can contain dots, as that of a label does, so several children may match.
+        return children.entrySet().stream()
+                .filter(child -> path.startsWith(child.getKey()))
+                .map(child ->
+                        descend(child.getValue(), path.substring(child.getKey().length())))
+                .filter(Objects::nonNull)
+                .findFirst()
+                .orElse(null);
     }
 
-    static List<YamlDocument> readAll(Path path) throws UsageException {
+    static List<YamlDocument> readAll(Path path, YamlLimits limits) throws UsageException {
         var documents = new ArrayList<YamlDocument>();
-        for (var file : YamlText.readAll(path)) {
-            documents.addAll(readAll(file));
+        for (var file : YamlText.readAll(path, limits)) {
+            documents.addAll(readAll(file, limits));
         }
         return documents;
     }
 
-    private static List<YamlDocument> readAll(YamlText file) throws UsageException {
+    private static List<YamlDocument> readAll(YamlText file, YamlLimits limits) throws UsageException {
         var options = new LoaderOptions();
         options.setAllowDuplicateKeys(false);
         var documents = new ArrayList<YamlDocument>();
         try {
+            limits.measure(file);
             var values =
                     new Yaml(new SafeConstructor(options)).loadAll(file.text()).iterator();
             for (var root : new Yaml().composeAll(new StringReader(file.text()))) {
@@ -112,15 +125,26 @@ final class YamlDocument {
             var mark = e.getProblemMark() == null ? e.getContextMark() : e.getProblemMark();
             throw file.errorAtLine(
                     mark == null ? 1 : mark.getLine() + 1, "invalid YAML: " + e.getProblem() + "; correct the line");
+        } catch (ReaderException e) {
+            var character = Character.toString(e.getCodePoint());
+            throw file.errorAtLine(
+                    (int) (file.text().substring(0, file.text().indexOf(character)) + "?")
+                            .lines()
+                            .count(),
+                    "YAML does not allow the character " + character + "; remove it, and save the file as UTF-8");
         } catch (YAMLException e) {
-            throw file.errorAtLine(1, "not readable (" + e.getMessage() + "); save the file as UTF-8 YAML");
+            // The parser reports its limits on a document's size and on the number of aliases like this.
+            throw new UsageException(file.fileName() + ": the YAML parser refuses this file (" + e.getMessage() + "); "
+                    + YamlLimits.ADVICE);
+        } catch (IllegalArgumentException | ClassCastException _) {
+            throw new UsageException(file.fileName() + ": a value does not fit its tag, such as !!int; remove the tag");
         }
     }
 
     /** Returns each entry of a top-level list field as a document of its own, or none if the field is missing. */
     List<YamlDocument> listEntries(String path) throws UsageException {
         var entries = new ArrayList<YamlDocument>();
-        if (yamlNodesByPath.get(path) instanceof SequenceNode list) {
+        if (nodeAt(path) instanceof SequenceNode list) {
             for (int i = 0; i < list.getValue().size(); i++) {
                 if (json.path(path).hasNonNull(i)) {
                     entries.add(new YamlDocument(
@@ -159,7 +183,7 @@ final class YamlDocument {
                             + "; known: " + known);
         } catch (MismatchedInputException e) {
             var field = pathOfError(path, e);
-            throw invalidFieldError(field, describeTypeMismatch(yamlNodesByPath.get(field), e.getTargetType()));
+            throw invalidFieldError(field, describeTypeMismatch(nodeAt(field), e.getTargetType()));
         } catch (JsonProcessingException e) {
             throw invalidFieldError(
                     e instanceof JsonMappingException at ? pathOfError(path, at) : path,
@@ -221,10 +245,10 @@ final class YamlDocument {
      */
     private UsageException errorAtPath(String path, String problem) {
         var fieldPath = path;
-        while (!yamlNodesByPath.containsKey(fieldPath) && !fieldPath.isEmpty()) {
+        while (nodeAt(fieldPath) == null) {
             fieldPath = parentPath(fieldPath);
         }
-        var node = yamlNodesByPath.get(fieldPath);
+        var node = nodeAt(fieldPath);
         return file.errorAtLine(node == null ? 1 : node.getStartMark().getLine() + 1, problem);
     }
 

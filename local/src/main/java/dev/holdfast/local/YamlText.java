@@ -2,6 +2,7 @@ package dev.holdfast.local;
 
 import dev.holdfast.local.LauncherException.UsageException;
 import java.io.IOException;
+import java.io.InputStream;
 import java.nio.ByteBuffer;
 import java.nio.CharBuffer;
 import java.nio.charset.StandardCharsets;
@@ -29,14 +30,16 @@ record YamlText(String fileName, String text) {
     private static final Pattern INVISIBLE_CHARACTER = Pattern.compile("^[^#]*?([\\p{Z}\\p{Cf}&&[^ ]])");
 
     /** Reads a file, the standard input for {@code -}, or the YAML and JSON files of a directory, as kubectl does. */
-    static List<YamlText> readAll(Path path) throws UsageException {
+    static List<YamlText> readAll(Path path, YamlLimits limits) throws UsageException {
         try {
             if (path.equals(STANDARD_INPUT)) {
-                return List.of(of("standard input", System.in.readAllBytes()));
+                return List.of(of("standard input", System.in, limits));
             }
             var texts = new ArrayList<YamlText>();
             for (var file : Files.isDirectory(path) ? listResourceFiles(path) : List.of(path)) {
-                texts.add(of(String.valueOf(file.getFileName()), Files.readAllBytes(file)));
+                try (var input = Files.newInputStream(file)) {
+                    texts.add(of(String.valueOf(file.getFileName()), input, limits));
+                }
             }
             return texts;
         } catch (NoSuchFileException _) {
@@ -54,9 +57,10 @@ record YamlText(String fileName, String text) {
         }
     }
 
-    private static YamlText of(String fileName, byte[] bytes) throws UsageException {
+    private static YamlText of(String fileName, InputStream input, YamlLimits limits)
+            throws IOException, UsageException {
         // Remove byte order marks on any line, because the input may be several concatenated files.
-        var text = decode(fileName, bytes).replaceAll("(?m)^\uFEFF", "");
+        var text = decode(fileName, limits.read(fileName, input)).replaceAll("(?m)^\uFEFF", "");
         if (text.matches("(?s)\\s*\\{\\s*\".*")) {
             // Unlike YAML, JSON may be indented with tabs, and jq writes several objects without "---" between them.
             text = text.replace('\t', ' ').replaceAll("(\\}\\s*\n)\\{", "$1--- {");

@@ -3,6 +3,7 @@ package dev.holdfast.local;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.tuple;
+import static org.junit.jupiter.params.provider.Arguments.argumentSet;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
 import dev.holdfast.crds.DistributedLockSpec.Mode;
@@ -16,9 +17,12 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.CsvFileSource;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.MethodSource;
@@ -232,7 +236,9 @@ class DeclaredResourcesTest {
                         + " is 0; write a numb",
                 "appHealth: {httpGet: {path: /, port: 1.5}} | f.yaml:6: spec.appHealth.httpGet.port is \"1.5\"; write"
                         + " a whole number",
-                "exposure: &e {service: *e} | f.yaml:6: spec.exposure contains itself; remove the alias",
+                "exposure: &e {service: *e} | f.yaml:6: the alias *e expands the input past the limit",
+                "holders: !!int many | f.yaml: a value does not fit its tag",
+                "exposure: !!map web | f.yaml: a value does not fit its tag",
                 "mode: [ | f.yaml:7: invalid YAML: ",
                 "exposure:\\n\tservice: x | f.yaml:7: invalid YAML: ",
             })
@@ -362,6 +368,65 @@ class DeclaredResourcesTest {
                 .hasMessageContaining("Line 4 contains the invisible character U+200B");
         assertThatThrownBy(() -> read((LOCK + "# Käfer\n").getBytes(StandardCharsets.ISO_8859_1)))
                 .hasMessage("f.yaml:5: a character is not UTF-8; save the file as UTF-8");
+    }
+
+    @Test
+    void errorShowsTheLineBreaksAndEscapesOfAValue() {
+        assertThatThrownBy(() -> read(LOCK.replace("payments", "\"a\\nholdfast: b\\e[31m\"")))
+                .hasMessageStartingWith("f.yaml:4: metadata.name is \"a\\nholdfast: b\\u001b[31m\"; use");
+        assertThatThrownBy(() -> read(LOCK + "# \u001b\n"))
+                .hasMessageStartingWith("f.yaml:5: YAML does not allow the character \\u001b; remove it");
+    }
+
+    @Test
+    void errorNamesTheLineOfANameWithDots() {
+        assertThatThrownBy(() -> read(LOCK + "  labels:\n    a: b\n    a.b/c: true\n"))
+                .hasMessageStartingWith("f.yaml:7: metadata.labels.a.b/c is true without quotes");
+    }
+
+    static List<Arguments> inputPastALimit() {
+        var doubling = IntStream.rangeClosed(1, 24)
+                .mapToObj(i -> "x%d: &a%d [*a%d, *a%d]\n".formatted(i, i, i - 1, i - 1))
+                .collect(Collectors.joining("", "x0: &a0 [x]\n", ""));
+        var nesting = IntStream.rangeClosed(1, 49)
+                .mapToObj(i -> "x%d: &a%d %s*a%d%s\n".formatted(i, i, "{a: ".repeat(45), i - 1, "}".repeat(45)))
+                .collect(Collectors.joining("", "x0: &a0 x\n", ""));
+        return List.of(
+                argumentSet("bytes", "# comment\n".repeat(900_000), "exceeds the limit of 8 MiB"),
+                argumentSet("values", "x: [" + "a,".repeat(500_000) + "]", "exceeds the limit of 500000 values"),
+                argumentSet("doubling aliases", doubling, "*a16 expands the input past the limit of 500000 values"),
+                argumentSet(
+                        "copies of a long text",
+                        "x: &a !!binary " + "a".repeat(100_000) + "\ny: [" + "*a,".repeat(10_000) + "]",
+                        "*a expands the input past the limit of 500000 values"),
+                argumentSet("nesting aliases", nesting, "*a1 expands the input past the limit of 50 levels"),
+                argumentSet("aliases", "x: &a []\ny: [" + "*a,".repeat(51) + "]", "max=50"),
+                argumentSet("depth", "x: " + "[".repeat(60) + "]".repeat(60), "exceeds the limit of 50 levels"),
+                argumentSet("one document", "x:\n" + ("- " + "a".repeat(98) + "\n").repeat(32_000), "3145728"));
+    }
+
+    @ParameterizedTest
+    @MethodSource("inputPastALimit")
+    void errorNamesTheLimit(String fields, String limit) {
+        assertThatThrownBy(() -> read(LOCK + "---\napiVersion: v1\nkind: ConfigMap\n" + fields))
+                .isInstanceOf(UsageException.class)
+                .hasMessageContaining(limit)
+                .hasMessageNotContaining("UTF-8");
+    }
+
+    @Test
+    void limitCoversAllFilesTogether() throws Exception {
+        var half = Files.writeString(directory.resolve("half.yaml"), "# comment\n".repeat(450_000));
+
+        assertThatThrownBy(() -> DeclaredResources.read(List.of(half))).hasMessageContaining("no DistributedLock");
+        assertThatThrownBy(() -> DeclaredResources.read(List.of(half, half))).hasMessageContaining("8 MiB");
+    }
+
+    @Test
+    void aliasesWithinTheLimitsAreExpanded() throws Exception {
+        var resources = read(LOCK + "spec: {leaseDuration: &lease 3s, lockDelay: *lease}");
+
+        assertThat(resources.locks().getFirst().spec().lockDelay()).hasSeconds(3);
     }
 
     @Test
