@@ -9,6 +9,7 @@ def write_report(token: int) -> None:
 
 
 def charge(order: object, token: int) -> None:
+    """Stands for a database write that checks the token. For a call to a bank, see payment.py."""
     _step(f"orders/{order}", token)
 
 

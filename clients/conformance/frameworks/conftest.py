@@ -120,6 +120,7 @@ def trials(request):
 def urls(tmp_path_factory, trials):
     """The sidecars of two pods, with the locks of all trials and those of the fixture `pods`."""
     locks = {"reports": {"mode": "Leader", "leaseDuration": "5s"}, "orders": {"mode": "Mutex", "leaseDuration": "5s"}}
+    locks["customers"] = {"mode": "Mutex", "leaseDuration": "5s", "maxHold": "12s"}
     for trial in trials.values():
         locks |= trial.lock_specs()
     with sidecars(tmp_path_factory.mktemp("sidecars"), locks) as urls:

@@ -1,6 +1,7 @@
 package dev.holdfast.local;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
@@ -78,16 +79,40 @@ class FencingExamplesTest {
         }
     }
 
+    @Test
+    @PostgresServer.Required
+    void hungTransactionBlocksLaterHoldersOnlyUntilItsTimeout() throws Exception {
+        var limits = String.join(";", statements("SET"));
+        var fence = statements("INSERT").getFirst();
+        try (var server = PostgresServer.start(new Ports().allocate());
+                var hung = SqlSession.postgres(server);
+                var next = SqlSession.postgres(server)) {
+            statements("CREATE").forEach(hung::run);
+            hung.run("BEGIN;" + limits + ";" + with(fence, OLD));
+
+            assertThatThrownBy(() -> next.run("BEGIN;" + limits + ";" + with(fence, NEW)))
+                    .hasMessageContaining("lock timeout");
+
+            try (var retry = SqlSession.postgres(server)) {
+                assertThat(retry.run(with(fence, NEW))).containsExactly(Long.toString(NEW));
+            }
+        }
+    }
+
+    /** Returns the statements of checker.sql that start with this word. */
+    private static List<String> statements(String verb) throws Exception {
+        var sql = Files.readString(FOLDER.resolve("checker.sql")).replaceAll("(?m)^--.*$", "");
+        return Stream.of(sql.split(";"))
+                .filter(statement -> statement.strip().startsWith(verb))
+                .toList();
+    }
+
     private static void assertRefusesTheStalledWriter(SqlSession one, SqlSession other) throws Exception {
-        var statements = Files.readString(FOLDER.resolve("checker.sql"))
-                .replaceAll("(?m)^--.*$", "")
-                .split(";");
-        one.run(statements[0]);
+        statements("CREATE").forEach(one::run);
         one.run("INSERT INTO report VALUES ('weekly', '', 0)");
-        one.run(statements[2]);
-        assertRefuses(one, other, statements[1]);
+        assertRefuses(one, other, statements("UPDATE").getFirst());
         assertThat(one.run("SELECT body, token FROM report")).containsExactly("by " + NEW + "|" + NEW);
-        assertRefuses(one, other, statements[3]);
+        assertRefuses(one, other, statements("INSERT").getFirst());
         assertThat(one.run("SELECT token FROM fence")).containsExactly(Long.toString(NEW));
     }
 
