@@ -32,7 +32,7 @@ class ReadmeProgramTest {
                     "readme", standby, List.of("python3", "-Buc", program), Map.of("PYTHONPATH", client));
 
             await().atMost(PATIENCE)
-                    .untilAsserted(() -> assertThat(cluster.output(running)).contains("sending payments with token"));
+                    .untilAsserted(() -> assertThat(cluster.output(running)).contains("wrote the report with token"));
         }
     }
 
