@@ -33,7 +33,15 @@ spec:
             - |
               set -u
               trap 'stopping=1' TERM # Lets the current order finish.
-              post() { curl -sf --noproxy '*' --max-time 5 -d "${2:-}" "$HOLDFAST_URL$1"; }
+              # post PATH [BODY [SECONDS]]
+              post() { curl -sf --noproxy '*' --max-time "${3:-5}" -d "${2:-}" "$HOLDFAST_URL$1"; }
+              # Escapes text for a JSON string.
+              escape() {
+                for ((i = 0; i < ${#1}; i++)); do
+                  c=${1:i:1}
+                  if [[ $c == [\"\\[:cntrl:]] ]]; then printf '\\u%04x' "'$c"; else printf %s "$c"; fi
+                done
+              }
               field() { [[ $2 =~ \"$1\":\"?([A-Za-z0-9_-]+) ]] && echo "${BASH_REMATCH[1]}"; }
               now_ms() { read -r uptime _ </proc/uptime && echo $((10#${uptime/./}0)); }
               # Renews the lease, and runs a command. The command is killed before the validity ends.
@@ -47,16 +55,16 @@ spec:
               while sleep 0.2; do
                 for order in order-1 order-2 order-3; do
                   [[ ! -v stopping ]] || exit 0
-                  key=${order//\\/\\\\} # JSON escapes backslashes and quotes.
-                  acquired=$(post /v1/locks/orders/acquire '{"keys":["'"${key//\"/\\\"}"'"],"wait":"2s"}') || continue
+                  # This request has no timeout, because taking over from a dead holder can take longer than "wait".
+                  acquired=$(post /v1/locks/orders/acquire '{"keys":["'"$(escape "$order")"'"],"wait":"2s"}' 0) || continue
                   [[ $acquired =~ $tokens_pattern ]] && tokens=${BASH_REMATCH[0]} token=${BASH_REMATCH[2]}
                   lease=/v1/leases/$(field leaseId "${acquired/"$tokens"/}")
-                  echo "$order begun by $HOSTNAME with token $token"
+                  printf '%q begun by %s with token %s\n' "$order" "$HOSTNAME" "$token"
                   # Replace the sleep with your work, and send the token with each write. Split longer work into steps.
                   if step sleep 0.2; then
-                    echo "$order done by $HOSTNAME with token $token"
+                    printf '%q done by %s with token %s\n' "$order" "$HOSTNAME" "$token"
                   else
-                    echo "error: $order failed with status $?" >&2
+                    printf 'error: %q failed with status %s\n' "$order" $? >&2
                   fi
                   post "$lease/release"
                 done

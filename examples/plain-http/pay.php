@@ -1,6 +1,6 @@
 <?php
 
-// Charges and ships an order while holding its key: php pay.php ORDER
+// Updates an order in two steps while holding its key: php pay.php ORDER
 
 declare(strict_types=1);
 
@@ -25,7 +25,8 @@ function post(string $path, array $body = [], int $seconds = 5): array
 /** Waits for the key, calls $work with a function that runs one step, and releases the key. */
 function withKey(string $lock, string $key, callable $work): mixed
 {
-    $acquired = post("/v1/locks/$lock/acquire", ['keys' => [$key], 'wait' => '10s'], 15);
+    // This request has no timeout, because taking over from a dead holder can take longer than the wait.
+    $acquired = post("/v1/locks/$lock/acquire", ['keys' => [$key], 'wait' => '10s'], seconds: -1);
     $lease = "/v1/leases/{$acquired['leaseId']}";
     try {
         return $work(fn (callable $action) => step($lease, current($acquired['fencingTokens']), $action));
@@ -56,6 +57,9 @@ function step(string $lease, int $token, callable $action): mixed
 
 $order = $argv[1];
 withKey('orders', $order, function (callable $step) use ($order): void {
-    $step(fn (int $token, float $seconds) => charge($order, $token, timeout: $seconds));
-    $step(fn (int $token, float $seconds) => ship($order, $token, timeout: $seconds));
+    if (extension_loaded('pcntl')) {
+        pcntl_signal(SIGTERM, SIG_IGN); // The work finishes during a shutdown.
+    }
+    $step(fn (int $token, float $seconds) => reserve($order, $token, timeout: $seconds));
+    $step(fn (int $token, float $seconds) => markPaid($order, $token, timeout: $seconds));
 });

@@ -1,6 +1,6 @@
 # frozen_string_literal: true
 
-# Charges and ships an order while holding its key: ruby pay.rb ORDER
+# Updates an order in two steps while holding its key: ruby pay.rb ORDER
 require 'json'
 require 'net/http'
 require 'timeout'
@@ -14,7 +14,8 @@ class Lease
 
   # Waits for the key, yields its lease, and releases it. Raises an error if it does not get the key.
   def self.hold(lock, key)
-    acquired = post("/v1/locks/#{lock}/acquire", { keys: [key.to_s], wait: '10s' }, seconds: 15)
+    # This request has no timeout, because taking over from a dead holder can take longer than the wait.
+    acquired = post("/v1/locks/#{lock}/acquire", { keys: [key.to_s], wait: '10s' }, seconds: nil)
     lease = new("/v1/leases/#{acquired['leaseId']}", acquired['fencingTokens'].values.first)
     yield lease
   ensure
@@ -62,6 +63,7 @@ end
 
 order = ARGV.fetch(0)
 Lease.hold('orders', order) do |lease|
-  lease.step { |token| charge(order, token) }
-  lease.step { |token| ship(order, token) }
+  trap('TERM') { warn 'finishing the order before the shutdown' }
+  lease.step { |token| reserve(order, token) }
+  lease.step { |token| mark_paid(order, token) }
 end

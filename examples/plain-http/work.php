@@ -1,15 +1,15 @@
 <?php
 
-// Stands for your application. Pass $timeout on to each query and request.
+// Stands for your application's database writes, which check the token. Pass $timeout on to each query.
 
 declare(strict_types=1);
 
-function charge(string $order, int $token, float $timeout): void
+function reserve(string $order, int $token, float $timeout): void
 {
-    echo "charged $order with token $token\n";
+    echo 'reserved the stock for ', json_encode($order), " with token $token\n";
 }
 
-function ship(string $order, int $token, float $timeout): void
+function markPaid(string $order, int $token, float $timeout): void
 {
-    echo "shipped $order with token $token\n";
+    echo 'marked ', json_encode($order), " as paid with token $token\n";
 }

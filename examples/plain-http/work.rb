@@ -1,11 +1,11 @@
 # frozen_string_literal: true
 
-# Stands for your application.
+# Stands for your application's database writes, which check the token.
 
-def charge(order, token)
-  puts "charged #{order} with token #{token}"
+def reserve(order, token)
+  puts "reserved the stock for #{order.dump} with token #{token}"
 end
 
-def ship(order, token)
-  puts "shipped #{order} with token #{token}"
+def mark_paid(order, token)
+  puts "marked #{order.dump} as paid with token #{token}"
 end

@@ -70,10 +70,12 @@ data:
     use warnings;
     use IO::Socket::INET;
 
-    sub get {
+    sub request {
+        my ($method, $path, $body) = @_;
         my ($sidecar) = $ENV{HOLDFAST_URL} =~ m{^http://([^/]+)};
         my $socket = IO::Socket::INET->new(PeerAddr => $sidecar) or die "no sidecar\n";
-        print $socket "GET $_[0] HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n";
+        print $socket "$method $path HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n"
+            . 'Content-Length: ' . length($body) . "\r\n\r\n$body";
         return $socket;
     }
 
@@ -81,15 +83,17 @@ data:
     # the sidecar can lose the key. In longer work, call this before each step.
     sub set_deadline {
         my $asked = time;
-        my $socket = get("/v1/leases/$_[0]");
-        my ($valid_ms) = join('', <$socket>) =~ /"validForMs":(\d+)/ or die "the key is lost\n";
+        my $socket = request('GET', "/v1/leases/$_[0]", '');
+        my $lease = join('', <$socket>) =~ s/"fencingTokens":\{"(?:[^"\\]|\\.)*"//r; # A key can look like a field.
+        my ($valid_ms) = $lease =~ /"validForMs":(\d+)/ or die "the key is lost\n";
         my $seconds = int($valid_ms / 1000) - (time - $asked) - 1;
         $seconds > 0 or die "too little of the lease is left\n";
         alarm $seconds;
     }
 
+    my $key = 'printer-1' =~ s/["\\\x00-\x1f]/sprintf('\\u%04x', ord $&)/ger; # Escapes any key for JSON.
     # This program holds the stream itself. If a child process held it, that process could survive and keep the printer.
-    my $stream = get('/v1/locks/printers/keys/printer-1/hold?wait=50s');
+    my $stream = request('POST', '/v1/locks/printers/acquire', qq({"keys":["$key"],"wait":"50s","hold":true}));
     my $event = '';
     while (defined(my $line = <$stream>)) {
         $event = $1 if $line =~ /^event: (\S+)/;

@@ -7,11 +7,11 @@ using Microsoft.Extensions.Logging;
 namespace Example;
 
 /// <param name="Token">The fencing token under which the worker still works.</param>
-/// <param name="Wait">How long the sidecar may wait with its response.</param>
-sealed record Request(HttpMethod Method, string Path, object? Body = null, string? Worker = null, long? Token = null, TimeSpan Wait = default);
+/// <param name="WaitedMs">The time since the call's first request. It keeps the call's place in a key's queue.</param>
+sealed record Request(HttpMethod Method, string Path, object? Body = null, string? Worker = null, long? Token = null, long? WaitedMs = null, bool HasTimeout = true);
 
 /// <summary>A response about a lock or a key.</summary>
-sealed record State(string? Mode, long? FencingToken, long ValidForMs, long WaitedMs, long? PollAfterMs, bool HandingOver, string? LeaseId, string? Detail)
+sealed record State(string? Mode, long? FencingToken, long ValidForMs, long WaitedMs, long? PollAfterMs, bool HandingOver, string? LeaseId, string? Detail, string? Ending, string? Reason)
 {
     /// <summary>A timestamp from before the request, so that a slow response cannot extend the deadline.</summary>
     public long SentAt { get; init; }
@@ -45,7 +45,7 @@ public sealed partial class Sidecar(ILogger<Sidecar> log) : IDisposable
     internal async Task<State?> SendAsync(Request request, CancellationToken cancellation)
     {
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        timeout.CancelAfter(request.Wait + RequestTimeout);
+        timeout.CancelAfter(request.HasTimeout ? RequestTimeout : Timeout.InfiniteTimeSpan);
         var sentAt = Stopwatch.GetTimestamp();
         try
         {
@@ -115,6 +115,10 @@ public sealed partial class Sidecar(ILogger<Sidecar> log) : IDisposable
         if (request.Token is long token)
         {
             message.Headers.Add("Holdfast-Tokens", token.ToString(CultureInfo.InvariantCulture));
+        }
+        if (request.WaitedMs is long waitedMs)
+        {
+            message.Headers.Add("Holdfast-Waited-Ms", waitedMs.ToString(CultureInfo.InvariantCulture));
         }
         return message;
     }

@@ -7,7 +7,10 @@ import textwrap
 from harness import LEASE_SECONDS, MUTEX, SLOW_SECONDS, Command, Trial, Workers, edit, source
 
 # Keys that break naive URL encoding, JSON quoting or parsing. The sidecar replaces the last one with its hash.
-AWKWARD_KEYS = ["Acme Ltd", "a+b", "a/b", '"O\'Neil" \\n & 100% Käfer?#', "validForMs", '":1}', "7", "x" * 300]
+AWKWARD_KEYS = [
+    *["Acme Ltd", "a+b", "a/b", '"O\'Neil" \\n & 100% Käfer?#', "validForMs", '":1}', "7"],
+    *["two\nlines\t\x1b[31m\n", "x" * 300],
+]
 
 # Holds all keys with the Python client, which puts each into a path, until the file "release" exists.
 RIVAL = f"""
@@ -27,20 +30,20 @@ read -r input && [ "$input" = details ] || exit
 """
 # The work handles the errors that it does not know, which must not include the end of its validity.
 RUBY_WORK = """
-def charge(_order, token)
+def reserve(_order, token)
   Net::HTTP.get_response(URI("#{ENV['WORK_URL']}/#{ENV.fetch('NAME', 'order')}?token=#{token}")).value
 rescue StandardError => e
   e.is_a?(Net::HTTPExceptions) ? raise : retry
 end
-alias ship charge
+alias mark_paid reserve
 """
 PHP_WORK = """<?php
-function charge($order, $token, $timeout) {
+function reserve($order, $token, $timeout) {
     $context = stream_context_create(['http' => ['timeout' => $timeout]]);
     $url = getenv('WORK_URL') . '/' . (getenv('NAME') ?: 'order') . "?token=$token";
     if (file_get_contents($url, false, $context) === false) throw new Exception('the step failed');
 }
-function ship($order, $token, $timeout) { charge($order, $token, $timeout); }
+function markPaid($order, $token, $timeout) { reserve($order, $token, $timeout); }
 """
 PERL_WORK = r"""
     my ($address, $path) = $ENV{WORK_URL} =~ m{^http://([^/]+)(.*)};
@@ -98,12 +101,21 @@ class Pay(Command):
         self.submit(trial, 1).result()
         assert not first.result() and trial.ended(plan).outcome == "interrupted", "hidden failure"
 
+    def rollout(self, trial: Trial) -> None:
+        plan = trial.work.plan(2)
+        call = trial.start(0)
+        trial.started(plan)
+        call.terminate()
+        assert call.wait() == 0, "lost work: SIGTERM stopped the work before its last step"
+        assert len(trial.work.steps(outcome="done")) == self.steps_per_call
+        super().rollout(trial)
+
 
 @dataclasses.dataclass(kw_only=True, eq=False)
 class PayWithBusyBox(Pay):
     def prepare(self, trial: Trial) -> None:
         super().prepare(trial)
-        for applet in ("cat", "sed", "setsid", "sh", "sleep", "timeout", "wget"):
+        for applet in ("awk", "cat", "sed", "setsid", "sh", "sleep", "timeout", "wget"):
             (trial.folder / applet).symlink_to(shutil.which("busybox") or "busybox")
 
     def failing(self, trial: Trial) -> None:
@@ -112,7 +124,7 @@ class PayWithBusyBox(Pay):
         trial.work.plan(SLOW_SECONDS, name="child")
         trial.work.plan(fails=True, name="child")  # It overlaps with the first one if that has survived its step.
         piped = "echo | step sh -c './step child & sleep 1; exit 7' | cat; step ./step child || exit 9; exit"
-        script = edit(source("examples/plain-http/pay.sh"), 'step ./charge "$order" "$token"', piped)
+        script = edit(source("examples/plain-http/pay.sh"), 'step ./reserve "$order" "$token"', piped)
         (trial.folder / "piped.sh").write_text(trial.rename_locks(script))
         assert trial.start(0, "sh piped.sh other-order").wait() == 9, "hidden failure"
 
@@ -136,13 +148,12 @@ ROWS = [
         name="busybox",
         files={
             "pay.sh": source("examples/plain-http/pay.sh"),
-            "charge": SHELL_WORK,
-            "ship": SHELL_WORK,
+            "reserve": SHELL_WORK,
+            "mark-paid": SHELL_WORK,
             "input": "details\n" * 2,
         },
         command='sh pay.sh "$ORDER" <input',
         locks={"orders": MUTEX},
-        finishes_step=True,
     ),
     Pay(
         name="ruby",
@@ -162,12 +173,12 @@ ROWS = [
             "orders.sh": edit(
                 edit(literal("keyed-mutex", "- |"), "step sleep 0.2", 'step ./step "$order" "$token"'),
                 "order-2 order-3",
-                """'"Acme" a+b\\c' validForMs""",
+                """'"Acme" a+b\\c' validForMs $'a\\eb'""",
             )
         },
         command="bash orders.sh",
         locks={"orders": MUTEX},
-        names=["order-1", '"Acme" a+b\\c', "validForMs"],
+        names=["order-1", '"Acme" a+b\\c', "validForMs", "a\x1bb"],
         finishes_step=True,
         limits_step=True,
     ),

@@ -1,6 +1,6 @@
 """The programs of examples/from-your-language. Each does a step of work before it prints its line."""
 
-from harness import LEADER, MUTEX, Command, Workers, edit, source
+from harness import LEADER, MUTEX, Command, Trial, Workers, edit, source
 
 FOLDER = "examples/from-your-language"
 
@@ -13,6 +13,37 @@ static class Step
         Http.GetStringAsync($"{Environment.GetEnvironmentVariable("WORK_URL")}/{name}?token={token}", cancellation);
 }
 """
+
+# Program.cs runs this for the argument "nesting". The lock "pool" has several holders.
+CSHARP_NESTING = """
+var locks = host.Services.GetRequiredService<Locks>();
+Work nothing = (_, _) => Task.CompletedTask;
+foreach (var name in new[] { "orders", "pool" })
+{
+    var later = Task.CompletedTask;
+    await locks.WithKeyAsync(name, "a +\\n", async (_, outer) =>
+    {
+        await locks.WithKeyAsync(name, "b", async (_, inner) =>
+        {
+            foreach (var token in new[] { outer, inner })
+            {
+                try { await locks.WithKeyAsync(name, "a +\\n", nothing, token); }
+                catch (InvalidOperationException e) { Console.WriteLine(e.Message); }
+            }
+        }, outer);
+        later = locks.WithKeyAsync(name, "a +\\n", nothing, CancellationToken.None);
+    }, CancellationToken.None);
+    await later;
+}
+"""
+
+
+class KeyedInCSharp(Command):
+    def failing(self, trial: Trial) -> None:
+        super().failing(trial)
+        nesting = trial.start(0, "dotnet Example.dll nesting")
+        assert nesting.wait() == 0, "a call that the work had only started was refused"
+        assert [line.endswith("cannot be nested") for line in nesting.log().splitlines()] == [True] * 4
 
 
 def with_step(file: str, output: str, step: str) -> str:
@@ -41,6 +72,8 @@ def csharp() -> dict[str, str]:
     files = {name: source(f"{FOLDER}/dotnet/{name}") for name in ("Example.csproj", "Locks.cs", "Sidecar.cs")}
     step = 'await Step.Run("csharp", fencingToken, cancellation);'
     files |= {name: with_step(f"dotnet/{name}", "Console.WriteLine(", step) for name in ("Program.cs", "Reports.cs")}
+    nesting = f'if (args is ["nesting"]) {{ {CSHARP_NESTING} }} else if (args is'
+    files["Program.cs"] = edit(files["Program.cs"], "if (args is", nesting)
     return files | {"Step.cs": CSHARP_STEP}
 
 
@@ -77,5 +110,11 @@ ROWS = [
     keyed("node", node("keyed.mjs", "fence"), "node keyed.mjs"),
     keyed("go", go("keyed.go"), "./app"),
     keyed("java", java("Keyed.java"), "java Keyed"),
-    keyed("csharp", csharp(), "dotnet Example.dll"),
+    KeyedInCSharp(
+        name="keyed-csharp",
+        files=csharp(),
+        command="dotnet Example.dll order-7",
+        locks={"orders": MUTEX, "pool": {**MUTEX, "holders": 3}},
+        finishes_step=True,
+    ),
 ]
