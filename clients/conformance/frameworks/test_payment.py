@@ -9,10 +9,10 @@ import types
 
 import psycopg
 import pytest
-from harness import block
+from harness.manual import blocks
 from rows.web import start_postgres
 
-PAGE = "docs/recipes.md"
+[SCHEMA] = [block for block in blocks("docs/recipes.md") if "CREATE TABLE invoice" in block]
 
 # Runs the recipe, and calls FAULT after the statement that contains AFTER, inside that statement's transaction.
 FAULTY = """
@@ -75,7 +75,7 @@ class Shop:
     def __init__(self, pods, bank, database, customer, environment):
         self.pods, self.bank, self.database, self.customer = pods, bank, database, customer
         self.environment = environment | {"BANK_URL": f"http://127.0.0.1:{bank.server_port}", "no_proxy": "127.0.0.1"}
-        database.execute("DROP TABLE IF EXISTS invoice, fence;" + block(PAGE, "CREATE TABLE invoice"))
+        database.execute("DROP TABLE IF EXISTS invoice, fence;" + SCHEMA)
         database.execute("INSERT INTO invoice SELECT id, %s, 100 FROM generate_series(1, 2) AS id", [customer])
 
     def start(self, pod, invoice, **fault):
