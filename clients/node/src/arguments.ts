@@ -1,5 +1,6 @@
 // Validates the arguments of the public methods at run time, because many callers use plain JavaScript.
 import { HoldfastError } from "./errors.js";
+import { quote } from "./quote.js";
 import { sharedDerivedSignal } from "./signals.js";
 import type { KeyOptions, WorkerOptions } from "./types.js";
 
@@ -27,10 +28,10 @@ export function parseArguments<W>(call: string, known: OptionName[], rest: Argum
  */
 export function validateOptions(call: string, known: OptionName[], given: AllOptions | undefined): AllOptions {
   const options = given ?? {};
-  const advice = `write { ${known.join(", ")} }`;
-  if (typeof options !== "object" || "aborted" in options) throw new TypeError(`${call} takes its options in a plain object; ${advice}`);
+  const advice = (): string => `write { ${known.join(", ")} }`;
+  if (typeof options !== "object" || "aborted" in options) throw new TypeError(`${call} takes its options in a plain object; ${advice()}`);
   const unknown = Object.keys(options).find((name) => !known.includes(name as OptionName));
-  if (unknown !== undefined) throw new TypeError(`${call} has no option ${unknown}; ${advice}`);
+  if (unknown !== undefined) throw new TypeError(`${call} has no option ${quote(unknown)}; ${advice()}`);
   const get = <N extends OptionName>(name: N): AllOptions[N] | undefined => (known.includes(name) ? options[name] : undefined);
   const [signal, wait, keepFor] = [get("signal"), get("waitMs") ?? 0, get("keepForMs")];
   if (signal && typeof signal.addEventListener !== "function") {
@@ -38,12 +39,12 @@ export function validateOptions(call: string, known: OptionName[], given: AllOpt
   }
   // Accept numeric strings, such as the values of environment variables.
   const [waitMs, keepForMs] = [Number(wait), keepFor === undefined ? undefined : Number(keepFor)];
-  if (!(waitMs >= 0)) throw new HoldfastError(`waitMs is ${wait}; use 0 or more milliseconds`);
+  if (!(waitMs >= 0)) throw new HoldfastError(`waitMs is ${quote(wait)}; use 0 or more milliseconds`);
   const ifAvailable = get("ifAvailable") ?? false;
   if (typeof ifAvailable !== "boolean") throw new HoldfastError("ifAvailable is no boolean; use true or false");
-  if (ifAvailable && waitMs > 0) throw new HoldfastError(`waitMs is ${wait}, but ifAvailable does not wait; pass only one of them`);
+  if (ifAvailable && waitMs > 0) throw new HoldfastError(`waitMs is ${waitMs}, but ifAvailable does not wait; pass only one of them`);
   if (keepForMs === undefined ? call === "once" : !(keepForMs >= 1000 && keepForMs <= MAX_KEEP_FOR_MS)) {
-    throw new HoldfastError(`keepForMs is ${keepFor}; use one second to 24 hours, in milliseconds`);
+    throw new HoldfastError(`keepForMs is ${keepFor === undefined ? "missing" : quote(keepFor)}; use one second to 24 hours, in milliseconds`);
   }
   const exitOnOverrun = get("exitOnOverrun") ?? true;
   if (typeof exitOnOverrun !== "boolean") throw new HoldfastError("exitOnOverrun is no boolean; use true or false");

@@ -16,7 +16,16 @@ export class Deadline {
    */
   #accumulatedProcessStallMs = 0;
 
-  constructor(private readonly onExpiry: () => void) {}
+  /** @param isWatched false defers the timer until `watch`, so that work which ends before its first renewal needs none */
+  constructor(
+    private readonly onExpiry: () => void,
+    private isWatched: boolean,
+  ) {}
+
+  watch(): void {
+    this.isWatched = true;
+    this.#startTimer(this.#timerDueAt - now());
+  }
 
   remainingMs(): number {
     return Math.max(0, this.#expiresAt - now());
@@ -49,8 +58,12 @@ export class Deadline {
     const delay = Math.max(0, isOverdue ? Math.min(left, this.maxValidityMs / 20) : left - this.maxValidityMs / 2);
     this.#accumulatedProcessStallMs = isOverdue ? this.#totalProcessStallMs() : 0;
     this.#timerDueAt = now() + delay;
+    if (this.isWatched) this.#startTimer(delay);
+  }
+
+  #startTimer(delayMs: number): void {
     clearTimeout(this.#expiryTimer);
-    this.#expiryTimer = setTimeout(() => (this.workTimeLeftMs() > 0 ? this.#scheduleExpiryCheck() : this.onExpiry()), delay);
+    this.#expiryTimer = setTimeout(() => (this.workTimeLeftMs() > 0 ? this.#scheduleExpiryCheck() : this.onExpiry()), Math.max(0, delayMs));
   }
 
   /**
@@ -63,7 +76,7 @@ export class Deadline {
 
   expiryReason(): string {
     const stallMs = this.#totalProcessStallMs();
-    if (stallMs <= this.maxValidityMs / 4) return "the sidecar or most Redis nodes did not respond in time, or maxHold is over";
+    if (stallMs <= this.maxValidityMs / 4) return "the sidecar or most Redis nodes did not respond in time";
     const advice = "move blocking calls off the event loop, or give the process more CPU";
     return `this process was blocked or paused for at least ${(stallMs / 1000).toFixed(1)} s, so it could not renew the lease; ${advice}`;
   }

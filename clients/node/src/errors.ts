@@ -29,9 +29,8 @@ export class UnavailableError extends HoldfastError {
 /**
  * The caller is already running work under the same key, Leader lock or Shards lock. Locks are not reentrant.
  *
- * Held keys are tracked in the async context. Listeners, timers and promises inherit that context from the work that
- * triggers them, so they also count as holding its keys. If the work does not await such a function, the function can
- * safely wait for the same key. To allow that, wrap it with `AsyncResource.bind` outside the work.
+ * A call for a key is refused if the work that holds the key awaits it, or if it passes the `signal` of that work's
+ * lease. Any other call waits for the key. That includes a nested call behind a promise that a callback resolves.
  */
 export class NestedError extends HoldfastError {
   override name = "NestedError";

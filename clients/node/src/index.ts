@@ -42,8 +42,7 @@ export class Holdfast {
 
   /**
    * Like `withKey`, but acquires 1 to 16 keys, either all of them or none. The work gets their leases in the order of
-   * `keys`. Such calls never deadlock, whatever that order is. To take over keys from a crashed holder, set `waitMs` to
-   * more than the lease duration.
+   * `keys`. Such calls never deadlock, whatever that order is.
    */
   async withKeys<const K extends readonly Key[], T>(
     lock: string,

@@ -1,8 +1,8 @@
-import { AsyncLocalStorage } from "node:async_hooks";
 import { randomUUID } from "node:crypto";
 import { clearTimeout, now, setTimeout } from "./clock.js";
 import { HeldError, HoldfastError, NestedError, UnavailableError } from "./errors.js";
-import { CallLimiter, type FailedOutcome, type KeyQueue, overloadErrorOrAbortReason } from "./queue.js";
+import { CallLimiter, type FailedOutcome, type KeyQueue } from "./queue.js";
+import { quote } from "./quote.js";
 import { errorOf, lockPath, isRetryable, PING_TIMEOUT_MS, type Response, RETRY_DELAY_MS, type Sidecar, REQUEST_TIMEOUT_MS } from "./sidecar.js";
 import { Sleeper } from "./sleeper.js";
 import { RENEWALS_PER_LEASE, Term } from "./term.js";
@@ -28,17 +28,11 @@ const CANCEL_HEADER = { "Holdfast-Cancel": "true" };
  */
 const PID_HEADER = { "Holdfast-Pid": String(process.pid) };
 
+const NESTING_ADVICE = "keys are not reentrant, so pass the lease to the inner work";
+
 type QueueKind = "timedWait" | "watchHolder" | "multiKey" | "finalAttempt" | "probe";
 type KeyWork<T> = (term: Term, response: Response) => T | PromiseLike<T>;
-type HeldKeys = { ids: string[]; term: Term }[];
 type Acquisition = [Term, Response];
-
-/** The keys that the enclosing work holds, in its async context. They show whether a nested call asks for a key that its caller holds. */
-const heldKeysStorage = new AsyncLocalStorage<HeldKeys>();
-
-function keysHeldByCaller(): HeldKeys {
-  return heldKeysStorage.getStore()?.filter(({ term }) => term.validForMs() > 0) ?? [];
-}
 
 /**
  * Whether the error is the sidecar's response that this call's keys are held. The signal's abort reason is excluded,
@@ -56,22 +50,23 @@ function isDuplicateRequest(response: Response): boolean {
   return response.status === 409 && !("holder" in response);
 }
 
+function queueId(kind: QueueKind, holdsOtherKey: boolean, keyId: string): string {
+  return `${kind} ${holdsOtherKey} ${keyId}`;
+}
+
 /** One application call that acquires one or several keys. It waits in the local queues, sends the requests, and runs the work. */
 export class KeyCall {
   readonly #sidecar: Sidecar;
   readonly #lock: string;
-  readonly #leaseName: string;
+  readonly #names: string[];
   readonly #acquirePath: string;
   readonly #qualifiedKeyIds: string[];
   readonly #multiKeyNames: string[] | undefined;
   readonly #limiter: CallLimiter;
-  /**
-   * How many keys this call counts toward the pod's limit on held or requested keys. It is at most `MAX_KEYS_PER_CALL`,
-   * so that a call with too many keys does not get stuck at that limit, but reaches the sidecar, which rejects it.
-   */
   readonly #keyCount: number;
   #startedAt = 0;
-  /** Whether the call comes from work that holds another key. */
+  #firstRequestAt: number | undefined;
+  /** Whether the call is known to come from work that holds another key. */
   #holdsOtherKey = false;
   /** Whether the current request fails at once if the key is held, instead of waiting or being retried. */
   #isNonWaitingRequest = false;
@@ -83,23 +78,37 @@ export class KeyCall {
     const isOne = typeof names === "string";
     this.#sidecar = sidecar;
     this.#lock = lock;
-    this.#leaseName = `${lock}/${String(names)}`;
+    this.#names = isOne ? [names] : names;
+    this.#keyCount = this.#names.length;
     this.#acquirePath = `${lockPath(lock)}${isOne ? `/keys/${encodeURIComponent(names)}` : ""}/acquire`;
-    this.#qualifiedKeyIds = (isOne ? [names] : names).map((name) => `${lock}/${name} at ${sidecar.url}`);
+    if (this.#keyCount < 1 || this.#keyCount > MAX_KEYS_PER_CALL) {
+      throw new HoldfastError(`lock ${quote(lock)}: the call names ${this.#keyCount} keys; pass 1 to ${MAX_KEYS_PER_CALL}`);
+    }
+    this.#qualifiedKeyIds = this.#names.map((name) => `${lock}/${name}`).sort();
     this.#multiKeyNames = isOne ? undefined : names;
     this.#limiter = CallLimiter.forUrl(sidecar.url);
-    this.#keyCount = Math.min(this.#qualifiedKeyIds.length, MAX_KEYS_PER_CALL);
+  }
+
+  /** Names the keys and the lock, for messages. */
+  toString(): string {
+    return `${this.#keyCount > 1 ? "keys" : "key"} ${this.#names.map(quote).join(", ")} of lock ${quote(this.#lock)}`;
   }
 
   async run<T>(options: KeyOptions, work: KeyWork<T>): Promise<T> {
-    return await this.#runAndRelease(await this.#acquireThroughQueues(options), options, work);
+    let acquired;
+    try {
+      acquired = await this.#acquireThroughQueues(options);
+    } catch (error) {
+      throw this.#withNames(error, options);
+    }
+    return await this.#runAndRelease(acquired, options, work);
   }
 
   /** Implements `once`: waits for the key without a limit, and runs the work. Returns false if another caller has done the work. */
   async runUnlessAlreadyDone(options: KeyOptions, work: KeyWork<unknown>): Promise<boolean> {
-    for (; ; await new Sleeper().sleep(2 * RETRY_DELAY_MS, options.signal)) {
+    for (let warnAt = now() + REQUEST_TIMEOUT_MS; ; await new Sleeper().sleep(2 * RETRY_DELAY_MS, options.signal)) {
       const acquired = await this.#acquireThroughQueues(options).catch((error: unknown) => {
-        if (!isKeyHeldRefusal(error, options)) throw error;
+        if (!isKeyHeldRefusal(error, options)) throw this.#withNames(error, options);
       });
       if (acquired) {
         // A response names a slot only if the lock has several holders.
@@ -107,12 +116,24 @@ export class KeyCall {
         return true;
       }
       if (this.#lastResponse.keptForMs) return false;
+      if (now() >= warnAt && this.#limiter.heldKeys.hasAny(this.#qualifiedKeyIds)) {
+        warnAt = Infinity;
+        console.warn(`holdfast: ${this.toString()}: once waits for work of this process, and will wait forever if it is nested in that work; ${NESTING_ADVICE}`);
+      }
     }
+  }
+
+  /** Returns the error of a failed acquisition as the application gets it. Calls share errors, so those have no names yet. */
+  #withNames(error: unknown, { signal }: KeyOptions): unknown {
+    if (!(error instanceof HoldfastError) || error === signal?.reason) return error;
+    const mayBeNested = error instanceof HeldError && this.#limiter.heldKeys.hasAny(this.#qualifiedKeyIds);
+    const hint = mayBeNested ? `; this process holds it, so the call may be nested in that work: ${NESTING_ADVICE}` : "";
+    return new (error.constructor as typeof HoldfastError)(`${this.toString()}: ${error.message}${hint}`);
   }
 
   #throwSeveralHoldersError(): never {
     throw new HoldfastError(
-      `once needs a lock with holders: 1, but ${this.#lock} allows several holders, so the work could run in several pods; ` +
+      `${this.toString()}: once needs a lock with holders: 1, but this one allows several holders, so the work could run in several pods; ` +
         "give the work a separate lock",
     );
   }
@@ -121,10 +142,9 @@ export class KeyCall {
     const path = `/v1/leases/${response.leaseId}`;
     const renew = (): void => void term.renewUntilLost(["POST", `${path}/renew`]);
     const timer = setTimeout(renew, term.refreshIntervalMs(RENEWALS_PER_LEASE, response.pollAfterMs));
-    const outer = [...keysHeldByCaller(), { ids: response.slot === undefined ? this.#qualifiedKeyIds : [], term }];
     let query = "";
     try {
-      const result = await term.runAndRejectIfLost(() => heldKeysStorage.run(outer, work, term, response));
+      const result = await term.runAndRejectIfLost(() => this.#limiter.heldKeys.run(this.#qualifiedKeyIds, term, () => work(term, response)));
       if (keepForMs) query = `?keepFor=${Math.round(keepForMs)}ms`;
       return result;
     } finally {
@@ -132,7 +152,7 @@ export class KeyCall {
       const isConfirmed = await term.release(["DELETE", path + query], Term.keyReleaseTimeoutMs());
       this.#limiter.freeKeys(this.#keyCount);
       if (!isConfirmed && query) {
-        console.warn(`holdfast: ${this.#leaseName} is done, but the sidecar did not save that, so it may run again`);
+        console.warn(`holdfast: ${this.toString()} is done, but the sidecar did not save that, so it may run again`);
       }
     }
   }
@@ -142,22 +162,21 @@ export class KeyCall {
    * until `#runAndRelease` has released them.
    */
   async #acquireThroughQueues(options: KeyOptions): Promise<Acquisition> {
-    const outer = keysHeldByCaller();
-    const nested = this.#qualifiedKeyIds.find((id) => outer.some(({ ids }) => ids.includes(id)));
-    if (nested) {
-      throw new NestedError(
-        `the caller holds ${nested}; pass its lease to the inner work, or, if the work does not await this call, as with an ` +
-          "event listener, give it a waitMs and wrap its function outside the work with AsyncResource.bind of node:async_hooks",
-      );
-    }
+    const { heldKeys } = this.#limiter;
     this.#startedAt = now();
-    this.#holdsOtherKey = outer.length > 0;
+    let nesting = heldKeys.nestingBySignal(this.#qualifiedKeyIds, options.signal);
+    if (nesting !== "sameKey" && this.#dependsOnNesting(options)) {
+      const found = await heldKeys.nestingByAwaitingWork(this.#qualifiedKeyIds);
+      if (found !== "unknown") nesting = found;
+    }
+    if (nesting === "sameKey") throw new NestedError(`the call is nested in work that holds the same key; ${NESTING_ADVICE}`);
+    this.#holdsOtherKey = nesting === "otherKey";
     this.#isNonWaitingRequest = false;
     if (options.ifAvailable) return await this.#reserveKeysAndSend(options);
     // A call that times out in a local queue makes one final, non-waiting attempt, through this queue. Join it now,
     // although this call may never need it. That keeps the queue and its cached "key is held" response alive while any
     // call for these keys is running.
-    const finalQueue = this.#joinQueue("finalAttempt", JSON.stringify(this.#qualifiedKeyIds), MAX_CONCURRENT_CALLS_PER_KEY);
+    const finalQueue = this.#joinQueue("finalAttempt", this.#multiKeyNames ? JSON.stringify(this.#qualifiedKeyIds) : this.#acquirePath, MAX_CONCURRENT_CALLS_PER_KEY);
     try {
       return (await this.#waitInQueuesAndSend(options)) ?? (await this.#makeFinalAttemptAfterQueueTimeout(finalQueue, options));
     } finally {
@@ -165,26 +184,39 @@ export class KeyCall {
     }
   }
 
+  /** Whether the call would be refused if it is nested, or could otherwise wait behind calls that wait for its caller. */
+  #dependsOnNesting(options: KeyOptions): boolean {
+    const limiter = this.#limiter;
+    if (limiter.heldKeys.isEmpty) return false;
+    if (limiter.heldKeys.hasAny(this.#qualifiedKeyIds) || !limiter.hasRoomFor(this.#keyCount)) return true;
+    return this.#qualifiedKeyIds.some((id) => limiter.hasQueue(queueId(this.#queueKind(options), false, id)));
+  }
+
+  #queueKind({ waitMs = 0 }: KeyOptions): QueueKind {
+    return this.#multiKeyNames ? "multiKey" : waitMs === 0 ? "watchHolder" : "timedWait";
+  }
+
   /**
    * Joins the in-process queue for the given `QueueKind` and lock key. Calls from work that already holds another key
    * use separate queues, to avoid deadlocks.
    */
   #joinQueue(kind: QueueKind, id: string, initialPermits: number, maxPermits = initialPermits): KeyQueue {
-    return this.#limiter.join(`${kind} ${String(this.#holdsOtherKey)} ${id}`, initialPermits, maxPermits, kind === "multiKey");
+    return this.#limiter.join(queueId(kind, this.#holdsOtherKey, id), initialPermits, maxPermits, kind === "multiKey");
   }
 
   /** Takes a permit from the queue of each key, and then sends the call. Returns undefined if the wait ends first. */
   async #waitInQueuesAndSend(options: KeyOptions): Promise<Acquisition | undefined> {
     const { waitMs = 0, signal } = options;
-    const watchesHolder = waitMs === 0 && !this.#multiKeyNames;
+    const kind = this.#queueKind(options);
+    const watchesHolder = kind === "watchHolder";
+    const maxPermits = kind === "multiKey" ? MAX_CONCURRENT_MULTI_KEY_CALLS_PER_KEY : MAX_CONCURRENT_CALLS_PER_KEY;
     // The keys are sorted, so multi-key calls cannot deadlock on permits.
-    const queues = [...this.#qualifiedKeyIds].sort().map((id) =>
-      this.#multiKeyNames ? this.#joinQueue("multiKey", id, 1, MAX_CONCURRENT_MULTI_KEY_CALLS_PER_KEY) : this.#joinQueue(watchesHolder ? "watchHolder" : "timedWait", id, 1, MAX_CONCURRENT_CALLS_PER_KEY),
-    );
+    const queues = this.#qualifiedKeyIds.map((id) => this.#joinQueue(kind, id, 1, maxPermits));
     const withPermit: KeyQueue[] = [];
     try {
       for (const queue of queues) {
-        if (!(await queue.acquirePermit(watchesHolder ? Infinity : this.#startedAt + waitMs, signal))) return void signal?.throwIfAborted();
+        const hasPermit = queue.tryAcquirePermit() || (await queue.acquirePermit(watchesHolder ? Infinity : this.#startedAt + waitMs, signal));
+        if (!hasPermit) return void signal?.throwIfAborted();
         withPermit.push(queue);
       }
       const [queue] = queues;
@@ -194,7 +226,7 @@ export class KeyCall {
       // began proves that the holder is alive. A failure after this call's retry deadline shows that the sidecar is
       // unavailable.
       if (queue.lastRefusal && queue.lastRefusal.endedAt >= this.#startedAt) return undefined;
-      if (queue.lastFailure && queue.lastFailure.endedAt >= this.#retryDeadline(options)) this.#failWithErrorOfEarlierCall(queue.lastFailure);
+      this.#failIfEarlierCallFailedLate(queue, options);
       return await this.#reserveKeysAndSend(options, queue);
     } finally {
       withPermit.forEach((queue) => queue.releasePermit());
@@ -204,14 +236,16 @@ export class KeyCall {
 
   /**
    * Sends one non-waiting request for a call whose wait ended in a queue, or reuses the refusal that another such call
-   * has just received. The call cannot simply fail, because only the sidecar knows whether the key is held.
+   * has just received. The call cannot simply fail, because only the sidecar knows whether the key is held. It has no
+   * deadline in this queue, because the sidecar keeps such a request open while it takes over from an overdue holder.
    */
   async #makeFinalAttemptAfterQueueTimeout(finalQueue: KeyQueue, options: KeyOptions): Promise<Acquisition> {
     const endedAt = now();
-    if (!(await finalQueue.acquirePermit(Math.max(this.#retryDeadline(options), endedAt + 1000), options.signal))) throw overloadErrorOrAbortReason(options.signal);
+    if (!(await finalQueue.acquirePermit(Infinity, options.signal))) throw options.signal?.reason;
     try {
       const refusal = finalQueue.lastRefusal;
       if (refusal && refusal.response.sentAt >= Math.max(this.#startedAt, endedAt - RETRY_DELAY_MS)) this.#failWithErrorOfEarlierCall(refusal);
+      this.#failIfEarlierCallFailedLate(finalQueue, options, endedAt);
       this.#isNonWaitingRequest = true;
       return await this.#reserveKeysAndSend(options, finalQueue);
     } finally {
@@ -221,7 +255,12 @@ export class KeyCall {
 
   #failWithErrorOfEarlierCall({ error, response }: FailedOutcome): never {
     this.#lastResponse = response;
-    throw error instanceof HeldError ? new HeldError(error.message) : new UnavailableError((error as Error).message);
+    throw error;
+  }
+
+  /** Fails as unavailable if a call of the queue did so after this call's retry deadline, and after `since`. */
+  #failIfEarlierCallFailedLate({ lastFailure }: KeyQueue, options: KeyOptions, since = 0): void {
+    if (lastFailure && lastFailure.endedAt >= Math.max(this.#retryDeadline(options), since)) this.#failWithErrorOfEarlierCall(lastFailure);
   }
 
   #retryDeadline({ waitMs = 0 }: KeyOptions): number {
@@ -235,7 +274,9 @@ export class KeyCall {
   async #reserveKeysAndSend(options: KeyOptions, queue?: KeyQueue): Promise<Acquisition> {
     let hasReservation = false;
     try {
-      await this.#limiter.reserveKeys(this.#keyCount, this.#holdsOtherKey || !!options.ifAvailable, this.#retryDeadline(options), options.signal);
+      if (!this.#limiter.tryReserveKeys(this.#keyCount)) {
+        await this.#limiter.reserveKeys(this.#keyCount, this.#holdsOtherKey || !!options.ifAvailable, this.#retryDeadline(options), options.signal);
+      }
       hasReservation = true;
       return await (options.ifAvailable ? this.#acquireWithRetries(options) : this.#tryWithoutWaitingFirstUnderLoad(options));
     } catch (error) {
@@ -263,16 +304,22 @@ export class KeyCall {
     }
   }
 
-  /** Sends a non-waiting request. Returns undefined if the key is held and a waiting request must follow. */
+  /**
+   * Sends a non-waiting request. Returns undefined if the key is held and a waiting request must follow. Like a final
+   * attempt, it has no deadline in its queue.
+   */
   async #tryAcquireWithoutWaiting(options: KeyOptions): Promise<Acquisition | undefined> {
     const isFinalAttempt = this.#isNonWaitingRequest;
     const queue = this.#joinQueue("probe", "", MAX_CALLS_IN_FLIGHT_BEFORE_PROBING);
-    const hasPermit = await queue.acquirePermit(Math.max(this.#retryDeadline(options), now() + 1000), options.signal);
+    const joinedAt = now();
+    const hasPermit = await queue.acquirePermit(Infinity, options.signal);
     try {
-      if (!hasPermit) throw overloadErrorOrAbortReason(options.signal);
+      if (!hasPermit) throw options.signal?.reason;
+      this.#failIfEarlierCallFailedLate(queue, options, joinedAt);
       this.#isNonWaitingRequest = true;
       return await this.#acquireWithRetries(options);
     } catch (error) {
+      if (error instanceof UnavailableError && !options.signal?.aborted) queue.lastFailure = { error, response: this.#lastResponse, endedAt: now() };
       if (isFinalAttempt || !isKeyHeldRefusal(error, options)) throw error;
       return undefined;
     } finally {
@@ -299,7 +346,7 @@ export class KeyCall {
       const isRefusalFinal = (!isResponseMissing || (ifAvailable && "holder" in response)) && (this.#isNonWaitingRequest || elapsed >= waitMs);
       isResponseMissing = response.status === 0;
       if (response.leaseId) {
-        const term = new Term(this.#sidecar, this.#leaseName, response, response.sentAt, signal);
+        const term = new Term(this.#sidecar, this, response, response.sentAt, signal, true);
         if (term.mayWork()) return [term, response];
         await term.release(["DELETE", `/v1/leases/${response.leaseId}`], Term.keyReleaseTimeoutMs());
         if (++expiredGrants === MAX_EXPIRED_GRANTS_PER_CALL) {
@@ -328,9 +375,14 @@ export class KeyCall {
     return this.#sendWithLivenessChecks(this.#requestBody, left, signal);
   }
 
-  /** Sends an acquire request, and waits for as long as the sidecar responds to pings, because lockDelay may add minutes to the wait. */
+  /**
+   * Sends an acquire request, and waits for as long as the sidecar responds to pings, because an overdue holder and
+   * lockDelay may add minutes to the wait. A later request of the call asks for the place of the first one.
+   */
   #sendWithLivenessChecks(body: object, waitMs: number, signal?: AbortSignal): Promise<Response> {
-    return this.#sidecar.send(["POST", this.#acquirePath, body, PID_HEADER], waitMs + PING_TIMEOUT_MS, signal, true);
+    const headers = this.#firstRequestAt === undefined ? PID_HEADER : { ...PID_HEADER, "Holdfast-Waited-Ms": String(Math.floor(now() - this.#firstRequestAt)) };
+    this.#firstRequestAt ??= now();
+    return this.#sidecar.send(["POST", this.#acquirePath, body, headers], waitMs + PING_TIMEOUT_MS, signal, true);
   }
 
   /**

@@ -2,6 +2,7 @@
 import type { IncomingHttpHeaders } from "node:http";
 import { now } from "./clock.js";
 import { HoldfastError } from "./errors.js";
+import { quote } from "./quote.js";
 import { Sleeper } from "./sleeper.js";
 
 /** The lease duration. It matches the real default, which is long enough that a slow test does not lose its lock. */
@@ -15,7 +16,8 @@ const MAX_ACQUIRE_WAIT_MS = 3000;
 const WORKER_INACTIVITY_TIMEOUT_MS_BY_MODE = { Leader: 1000, Shards: LEASE_MS };
 const MAX_KEYS_PER_REQUEST = 16;
 const pollAfterMs = 20;
-const GONE_RESPONSE: Response = [410, { detail: "the test has taken the lease away, or it has ended" }];
+const GONE_RESPONSE: Response = [410, { detail: "the lease has ended" }];
+const REVOKED_RESPONSE: Response = [410, { detail: "the test has taken the lease away", reason: "revoked" }];
 
 /**
  * The last fencing token issued. It is seeded from the clock, so that tokens exceed any that earlier test runs stored
@@ -74,6 +76,7 @@ export class LockStore {
   readonly #locksByName = new Map<string, LockState>();
   /** The IDs of requests that may no longer acquire or renew a key. */
   readonly #endedRequestIds = new Set<string>();
+  readonly #revokedRequestIds = new Set<string>();
 
   #getOrCreateLock(name: string, mode: "Mutex" | "Leader"): LockState {
     const lock = this.#locksByName.get(name) ?? new LockState(mode);
@@ -82,13 +85,13 @@ export class LockStore {
   }
 
   declareShards(name: string, shards: number): void {
-    if (this.#locksByName.has(name)) throw new HoldfastError(`${name} is in use; declare each lock once, before its first call`);
+    if (this.#locksByName.has(name)) throw new HoldfastError(`${quote(name)} is in use; declare each lock once, before its first call`);
     this.#locksByName.set(name, new LockState("Shards", [...Array(shards).keys()].map(String)));
   }
 
   hold(name: string, key: string): void {
     const lock = this.#getOrCreateLock(name, key ? "Mutex" : "Leader");
-    if ((lock.mode === "Mutex") !== Boolean(key)) throw new HoldfastError(`${name} has mode ${lock.mode}; name a key only for mode Mutex`);
+    if ((lock.mode === "Mutex") !== Boolean(key)) throw new HoldfastError(`${quote(name)} has mode ${lock.mode}; name a key only for mode Mutex`);
     this.revoke(name, key);
     for (const part of key ? [key] : lock.slotKeys) lock.holders.set(part, new Holder());
   }
@@ -96,7 +99,9 @@ export class LockStore {
   revoke(name: string, key: string): void {
     const lock = this.#locksByName.get(name);
     for (const part of key ? [key] : [...(lock?.holders.keys() ?? []), ...(lock?.keepForEndByKey.keys() ?? [])]) {
-      this.#endedRequestIds.add(lock?.holders.get(part)?.id ?? ""); // Losing one key ends the whole multi-key lease.
+      const id = lock?.holders.get(part)?.id ?? "";
+      this.#endedRequestIds.add(id); // Losing one key ends the whole multi-key lease.
+      this.#revokedRequestIds.add(id);
       lock?.holders.delete(part);
       lock?.keepForEndByKey.delete(part);
     }
@@ -170,6 +175,7 @@ export class LockStore {
 
   #renew(leaseId: string): Response {
     const keys = this.#keysHeldBy(leaseId);
+    if (this.#revokedRequestIds.has(leaseId)) return REVOKED_RESPONSE;
     if (keys.length === 0 || this.#endedRequestIds.has(leaseId)) return GONE_RESPONSE;
     const [grant] = keys.map(([, holder]) => holder.renew());
     const fencingTokens = Object.fromEntries(keys.map(([key, { token }]) => [key, token]));

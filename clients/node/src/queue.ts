@@ -5,6 +5,7 @@
 // The design note is in the Java client's QueuedCall, and clients/conformance/README.md has the rules and their tests.
 import { now } from "./clock.js";
 import { UnavailableError } from "./errors.js";
+import { HeldKeys } from "./nesting.js";
 import { type Response, RETRY_DELAY_MS } from "./sidecar.js";
 import { Sleeper } from "./sleeper.js";
 
@@ -60,12 +61,16 @@ export class KeyQueue {
     private availablePermits: number,
   ) {}
 
+  /** Takes a permit if one is free. If so, the caller must call `releasePermit`. */
+  tryAcquirePermit(): boolean {
+    if (this.availablePermits === 0) return false;
+    this.availablePermits--;
+    return true;
+  }
+
   /** Returns whether the call got a permit before the deadline. If so, the caller must call `releasePermit`. */
   async acquirePermit(deadline: number, signal?: AbortSignal): Promise<boolean> {
-    if (this.availablePermits > 0) {
-      this.availablePermits--;
-      return true;
-    }
+    if (this.tryAcquirePermit()) return true;
     const sleeper = new Sleeper();
     return await waitUntilDequeued(this.#waiters.add(sleeper), sleeper, deadline, signal);
   }
@@ -84,6 +89,7 @@ export class CallLimiter {
 
   /** How many calls have reserved their keys and have no outcome yet. */
   callsInFlight = 0;
+  readonly heldKeys = new HeldKeys();
 
   readonly #queuesById = new Map<string, KeyQueue>();
   readonly #priorityWaiters = new Map<Sleeper, number>();
@@ -119,10 +125,28 @@ export class CallLimiter {
     return queue;
   }
 
+  hasQueue(id: string): boolean {
+    return this.#queuesById.has(id);
+  }
+
   leave(queue: KeyQueue): void {
     if (--queue.callCount > 0) return;
     this.#queuesById.delete(queue.id);
     this.#sharedPermitsInUse -= queue.borrowedSharedPermits;
+  }
+
+  /** Whether a call without priority could reserve its keys at once. */
+  hasRoomFor(keys: number): boolean {
+    const limit = MAX_HELD_OR_REQUESTED_KEYS_PER_POD - KEYS_RESERVED_FOR_PRIORITY_CALLS;
+    return this.#heldRequestedOrWaitingKeyCount + keys <= limit && this.#pendingCancellationCount < MAX_PENDING_CANCELLATIONS;
+  }
+
+  /** Like `reserveKeys`, but returns false instead of waiting or using a priority. */
+  tryReserveKeys(keys: number): boolean {
+    if (!this.hasRoomFor(keys)) return false;
+    this.#heldOrRequestedKeyCount += keys;
+    this.#heldRequestedOrWaitingKeyCount += keys;
+    return true;
   }
 
   /**
@@ -197,7 +221,7 @@ export class CallLimiter {
   }
 }
 
-export function overloadErrorOrAbortReason(signal?: AbortSignal): unknown {
+function overloadErrorOrAbortReason(signal?: AbortSignal): unknown {
   if (signal?.aborted) return signal.reason;
   return new UnavailableError(`the call has timed out behind other calls of this process; a pod holds or awaits at most ${MAX_HELD_OR_REQUESTED_KEYS_PER_POD} keys at once`);
 }

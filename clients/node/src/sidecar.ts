@@ -1,15 +1,30 @@
-import { Agent, type ClientRequest, request } from "node:http";
-import { clearTimeout, now, setTimeout } from "./clock.js";
+import { type ClientRequest, request } from "node:http";
+import type { Client as Connection, Dispatcher } from "undici";
+import Client from "undici/lib/dispatcher/client.js";
+import { clearTimeout, now, setTimeout, withRealSetImmediate } from "./clock.js";
 import { HoldfastError, UnavailableError } from "./errors.js";
+import { quote } from "./quote.js";
 import { Sleeper } from "./sleeper.js";
 
 export const REQUEST_TIMEOUT_MS = 10_000;
 export const RETRY_DELAY_MS = 100;
 export const PING_TIMEOUT_MS = 5000;
 
-// All clients share one connection pool, so that creating a client for each call does not leak connections. Unlike
-// fetch, this agent never uses a proxy.
-const agent = new Agent({ keepAlive: true });
+/** The limit of Kubernetes on the name of a resource. */
+const MAX_LOCK_NAME_LENGTH = 253;
+
+/**
+ * `send` has its own timeout. A connection carries one request at a time, but with `pipelining: 1` undici would finish
+ * each response in the global `setImmediate`, which fake timers stop.
+ */
+const CONNECTION_OPTIONS: Connection.Options = { connectTimeout: 0, headersTimeout: 0, bodyTimeout: 0, pipelining: 2 };
+
+/**
+ * The connections without a request, by sidecar URL. All clients share them, so that creating a client for each call
+ * does not leak connections. They never use a proxy, and do not keep the process alive. Unlike undici's `Pool`, a stack
+ * finds a free connection without scanning those of all waiting calls.
+ */
+const idleConnectionsByUrl = new Map<string, Connection[]>();
 
 /** The open event streams of all workers. They share one `exit` listener, because Node warns about more than ten. */
 const openEventStreams = new Set<ClientRequest>();
@@ -33,6 +48,10 @@ export interface Grant {
   waitedMs?: number;
   handingOver?: boolean;
   slot?: number;
+  /** Why this validity is the last one that the lease will get, such as "max-hold". */
+  ending?: string;
+  /** Why the lease has ended, in the words of `ending`. */
+  reason?: string;
   detail?: string;
 }
 
@@ -66,28 +85,24 @@ export interface Response extends Grant {
 }
 
 export function lockPath(lock: string): string {
+  if (typeof lock !== "string" || lock.length > MAX_LOCK_NAME_LENGTH || !lock.isWellFormed()) {
+    throw new HoldfastError(`a lock's name is a string of at most ${MAX_LOCK_NAME_LENGTH} characters; pass the name of a DistributedLock`);
+  }
   return `/v1/locks/${encodeURIComponent(lock)}`;
 }
 
 /** A client for the sidecar's HTTP API. */
 export class Sidecar {
   readonly url: string;
-  readonly #host: string;
-  readonly #port: string;
+  readonly #idleConnections: Connection[];
 
   constructor(url: string) {
     if (!url.startsWith("http://") || !URL.canParse(url)) {
-      throw new HoldfastError(`the sidecar's URL is "${url}"; write it as http://127.0.0.1:4040`);
+      throw new HoldfastError(`the sidecar's URL is ${quote(url)}; write it as http://127.0.0.1:4040`);
     }
-    const { origin, hostname, port } = new URL(url);
-    this.url = origin;
-    this.#host = hostname.replace(/[[\]]/g, "");
-    this.#port = port;
-  }
-
-  #startRequest([method, path, body, headers]: Request, signal?: AbortSignal): ClientRequest {
-    const options = { host: this.#host, port: this.#port, agent, method, path, headers, signal };
-    return request(options).end(body && JSON.stringify(body));
+    this.url = new URL(url).origin;
+    this.#idleConnections = idleConnectionsByUrl.get(this.url) ?? [];
+    idleConnectionsByUrl.set(this.url, this.#idleConnections);
   }
 
   /**
@@ -95,41 +110,57 @@ export class Sidecar {
    *
    * @param waitsWhileSidecarIsAlive whether to keep waiting after the timeout, as long as the sidecar responds to health checks
    */
-  send(outgoing: Request, timeoutMs = REQUEST_TIMEOUT_MS, signal?: AbortSignal, waitsWhileSidecarIsAlive = false): Promise<Response> {
+  send([method, path, body, headers]: Request, timeoutMs = REQUEST_TIMEOUT_MS, signal?: AbortSignal, waitsWhileSidecarIsAlive = false): Promise<Response> {
+    const sentAt = now();
+    if (signal?.aborted) return Promise.resolve(this.#noResponse(sentAt, "cancelled"));
     return new Promise((resolve) => {
-      const sentAt = now();
+      const connection = this.#idleConnections.pop() ?? new Client(this.url, CONNECTION_OPTIONS);
+      const chunks: Buffer[] = [];
+      let status = 0;
       let isDone = false;
-      const finish = (status: number, body: Grant): void => {
+      const finish = (response: Response): void => {
+        if (isDone) return;
         isDone = true;
         clearTimeout(timer);
-        resolve(Object.assign(body, { status, sentAt }));
+        signal?.removeEventListener("abort", onAbort);
+        if (response.status > 0) this.#idleConnections.push(connection);
+        else void connection.destroy();
+        resolve(response);
       };
-      const fail = (error: Error): void => {
-        const isTimeout = error.message === "timeout";
-        const advice = isTimeout ? "it may lack CPU, see kubectl holdfast why" : "does this pod have the label holdfast.dev/inject?";
-        finish(0, { detail: `no sidecar responds at ${this.url} (${error.message}); ${advice}` });
-      };
+      const onAbort = (): void => finish(this.#noResponse(sentAt, "cancelled"));
       const onTimeout = async (): Promise<void> => {
         const isAlive = waitsWhileSidecarIsAlive && (await this.send(["GET", "/v1.0/healthz/outbound"], PING_TIMEOUT_MS)).status > 0;
-        if (isDone) return;
-        if (isAlive) timer = setTimeout(() => void onTimeout(), PING_TIMEOUT_MS);
-        else sent.destroy(new Error("timeout"));
+        if (isAlive && !isDone) timer = setTimeout(() => void onTimeout(), PING_TIMEOUT_MS);
+        else finish(this.#noResponse(sentAt, "timeout"));
       };
       let timer = setTimeout(() => void onTimeout(), timeoutMs);
-      const sent = this.#startRequest(outgoing, signal).on("error", fail);
-      sent.on("response", (received) => {
-        let text = "";
-        received.setEncoding("utf8").on("error", fail);
-        received.on("data", (part: string) => (text += part));
-        received.on("end", () => {
-          try {
-            finish(received.statusCode ?? 0, text ? (JSON.parse(text) as Grant) : {});
-          } catch {
-            fail(new Error("the response is no JSON"));
-          }
-        });
-      });
+      signal?.addEventListener("abort", onAbort);
+      const handler: Dispatcher.DispatchHandler = {
+        onRequestStart: () => {},
+        onResponseStart: (_, statusCode) => (status = statusCode),
+        onResponseData: (_, chunk) => chunks.push(chunk),
+        onResponseEnd: () => finish(this.#parse(status, sentAt, chunks)),
+        onResponseError: (_, error) => finish(this.#noResponse(sentAt, error.message)),
+      };
+      withRealSetImmediate(() => connection.dispatch({ method, path, headers, body: body && JSON.stringify(body) }, handler));
     });
+  }
+
+  #parse(status: number, sentAt: number, chunks: Buffer[]): Response {
+    if (chunks.length === 0) return { status, sentAt };
+    try {
+      const response = JSON.parse(Buffer.concat(chunks).toString()) as Response;
+      response.status = status;
+      response.sentAt = sentAt;
+      return response;
+    } catch {
+      return this.#noResponse(sentAt, "the response is no JSON");
+    }
+  }
+
+  #noResponse(sentAt: number, cause: string): Response {
+    const advice = cause === "timeout" ? "it may lack CPU, see kubectl holdfast why" : "does this pod have the label holdfast.dev/inject?";
+    return { status: 0, sentAt, detail: `no sidecar responds at ${this.url} (${cause}); ${advice}` };
   }
 
   /**
@@ -143,20 +174,21 @@ export class Sidecar {
       signal?.throwIfAborted();
       const response = await (poll?.() ?? this.send(["GET", lockPath(lock)], REQUEST_TIMEOUT_MS, signal));
       if (response.mode === mode) return response;
-      if ([200, 400].includes(response.status)) throw new HoldfastError(`${lock} must be a DistributedLock with mode: ${mode}`);
+      if ([200, 400].includes(response.status)) throw new HoldfastError(`${quote(lock)} must be a DistributedLock with mode: ${mode}`);
       if (!isRetryable(response)) throw errorOf(response);
       if (!signal?.aborted && now() - loggedAt > REQUEST_TIMEOUT_MS) {
         loggedAt = now();
-        console.warn(`holdfast: ${lock}: ${response.detail}`);
+        console.warn(`holdfast: ${quote(lock)}: ${response.detail}`);
       }
     }
   }
 
   /**
    * Reads a server-sent event stream until the signal aborts, and reconnects whenever `isWanted` returns true. Calls
-   * `onEvent` with the data line of each event, and with "" when a connection closes.
+   * `onEvent` with the data line of each event, and with "" when a connection closes. It uses `node:http`, because
+   * `notifySidecarOfCleanExit` needs the socket.
    */
-  async streamEvents(events: Request, isWanted: () => boolean, onEvent: (data: string) => void, signal: AbortSignal): Promise<void> {
+  async streamEvents([method, path, , headers]: Request, isWanted: () => boolean, onEvent: (data: string) => void, signal: AbortSignal): Promise<void> {
     for (; !signal.aborted; await new Sleeper().sleep(1000, signal)) {
       if (!isWanted()) continue;
       let rest = "";
@@ -165,7 +197,7 @@ export class Sidecar {
         rest = lines.pop() ?? "";
         for (const line of lines) if (line.startsWith("data:")) onEvent(line);
       };
-      const connection = this.#startRequest(events, signal);
+      const connection = request(this.url, { agent: false, method, path, headers: { ...headers, Connection: "keep-alive" }, signal }).end();
       if (openEventStreams.add(connection).size === 1) process.on("exit", notifySidecarOfCleanExit);
       await new Promise((resolve) => {
         connection

@@ -11,15 +11,32 @@ export function newAbortController(): AbortController {
   return controller;
 }
 
+/** The term that a lease's signal belongs to. */
+interface SignalOwner {
+  readonly holdsKeys: boolean;
+}
+
+const ownersByLeaseSignal = new WeakMap<AbortSignal, SignalOwner>();
+
+export function newLeaseAbortController(owner: SignalOwner): AbortController {
+  const controller = newAbortController();
+  ownersByLeaseSignal.set(controller.signal, owner);
+  return controller;
+}
+
+export function ownerOfSignal(signal: AbortSignal): SignalOwner | undefined {
+  return ownersByLeaseSignal.get(signal);
+}
+
 const derivedSignals = new WeakMap<AbortSignal, AbortSignal>();
 
 /**
  * Returns a signal that aborts when the given one does. All calls with the same signal share the result, so that the
- * application's signal gets only one listener.
+ * application's signal gets only one listener. A lease's signal is returned as it is.
  */
 export function sharedDerivedSignal(signal: AbortSignal): AbortSignal {
   let derived = derivedSignals.get(signal);
-  if (signal.aborted) return signal;
+  if (signal.aborted || ownersByLeaseSignal.has(signal)) return signal;
   if (!derived) {
     const controller = newAbortController();
     signal.addEventListener("abort", () => controller.abort(signal.reason), { once: true });

@@ -4,7 +4,7 @@ import { LeaseLostError } from "./errors.js";
 import { fenceName } from "./formats.js";
 import { logAndExit, MIN_TIME_TO_STOP_MS } from "./overrun.js";
 import { type Grant, isRetryable, type Request, RETRY_DELAY_MS, type Sidecar, REQUEST_TIMEOUT_MS } from "./sidecar.js";
-import { newAbortController } from "./signals.js";
+import { newLeaseAbortController } from "./signals.js";
 import { Sleeper } from "./sleeper.js";
 import type { Lease } from "./types.js";
 
@@ -14,6 +14,13 @@ export const POLLS_PER_LEASE = 10;
 /** How long the release of a key waits for its response even if an overrun is near. */
 const MIN_KEY_RELEASE_TIMEOUT_MS = 200;
 const HANDING_OVER_REASON = "this pod is handing over";
+
+/** Explains the values of a response's `ending` and `reason` that a setting or a person causes. */
+const EXPLANATIONS_BY_ENDING = new Map([
+  ["max-hold", "the lock's maxHold has ended it"],
+  ["revoked", "a revocation has ended it"],
+  ["fewer-holders", "the lock now allows fewer holders"],
+]);
 
 const RELEASED_ERROR = new LeaseLostError("the lease was released, because its work has ended");
 
@@ -29,32 +36,55 @@ export class Term {
   readonly sleeper = new Sleeper();
   readonly #sidecar: Sidecar;
   readonly #callerSignal: AbortSignal | undefined;
-  readonly #workAbortController = newAbortController();
-  readonly #deadline = new Deadline(() => this.checkLoss());
+  readonly #deadline: Deadline;
+  /** Created when the work first reads its signal, because that costs more than the rest of a term. */
+  #workAbortController: AbortController | undefined;
+  /** The first reason for which the work must stop. */
+  #abort: { reason: unknown } | undefined;
   #overrunTimer: NodeJS.Timeout | undefined;
   #lossError: LeaseLostError | undefined;
+  /** The `ending` of the latest grant. */
+  #ending: string | undefined;
   #isReleased = false;
 
-  /** @param name describes the lock in log messages */
+  /**
+   * @param subject describes the lock, and the keys if there are any, in messages
+   * @param holdsKeys whether this is a lease of keys. Its holder must call `renewUntilLost` after `refreshIntervalMs`.
+   */
   constructor(
     sidecar: Sidecar,
-    readonly name: string,
+    private readonly subject: { toString(): string },
     grant: Grant,
     sentAt: number,
     callerSignal?: AbortSignal,
+    readonly holdsKeys = false,
   ) {
     this.token = grant.fencingToken ?? 0;
     this.#sidecar = sidecar;
     this.#callerSignal = callerSignal;
+    this.#deadline = new Deadline(() => this.checkLoss(), !holdsKeys);
     this.#applyGrant(grant, sentAt);
     if (callerSignal?.aborted) this.#onCallerAbort();
     callerSignal?.addEventListener("abort", this.#onCallerAbort);
   }
 
-  readonly #onCallerAbort = (): void => this.#workAbortController.abort(this.#callerSignal?.reason);
+  readonly #onCallerAbort = (): void => this.#abortWork(this.#callerSignal?.reason);
+
+  get name(): string {
+    return this.subject.toString();
+  }
 
   get signal(): AbortSignal {
+    if (!this.#workAbortController) {
+      this.#workAbortController = newLeaseAbortController(this);
+      if (this.#abort) this.#workAbortController.abort(this.#abort.reason);
+    }
     return this.#workAbortController.signal;
+  }
+
+  #abortWork(reason: unknown): void {
+    this.#abort ??= { reason };
+    this.#workAbortController?.abort(reason);
   }
 
   readonly validForMs = (): number => this.#deadline.remainingMs();
@@ -66,20 +96,21 @@ export class Term {
   /** Tells the work to stop by aborting its signal. Only the first reason is kept. */
   #markLost(reason: string): void {
     if (this.#lossError) return;
-    const lost = (this.#lossError = new LeaseLostError(`the lease was lost: ${reason}`));
-    this.#workAbortController.abort(lost);
-    this.#overrunTimer = setTimeout(() => this.#checkOverrun(lost), MIN_TIME_TO_STOP_MS);
+    const loss = `the lease was lost: ${reason}`;
+    const lost = (this.#lossError = new LeaseLostError(this.holdsKeys ? `${this.name}: ${loss}` : loss));
+    this.#abortWork(lost);
+    this.#overrunTimer = setTimeout(() => this.#checkOverrun(loss), MIN_TIME_TO_STOP_MS);
   }
 
   /**
    * Exits the process or logs a warning if the validity has expired before the term is released. Until then it sets the
    * timer again, because a hand-over keeps extending the validity while the work stops.
    */
-  #checkOverrun(lost: LeaseLostError): void {
+  #checkOverrun(loss: string): void {
     const leftMs = this.validForMs();
-    const overrun = `the work still runs, and another pod may do the same now (${lost.message}); pass the lease's signal to each step, or stop the work when it aborts`;
+    const overrun = `the work still runs, and another pod may do the same now (${loss}); pass the lease's signal to each step, or stop the work when it aborts`;
     if (leftMs > 0) {
-      this.#overrunTimer = setTimeout(() => this.#checkOverrun(lost), leftMs);
+      this.#overrunTimer = setTimeout(() => this.#checkOverrun(loss), leftMs);
     } else if (Term.#termsThatExitOnOverrun.has(this)) {
       logAndExit(`${this.name}: exiting, because ${overrun}; if all its writes are fenced, pass { exitOnOverrun: false }`);
     } else {
@@ -103,6 +134,7 @@ export class Term {
    * overrun.
    */
   static keyReleaseTimeoutMs(): number {
+    if (Term.#termsThatExitOnOverrun.size === 0) return REQUEST_TIMEOUT_MS;
     const timesLeft = Array.from(Term.#termsThatExitOnOverrun, (term) => term.#deadline.workTimeLeftMs());
     return Math.max(Math.min(REQUEST_TIMEOUT_MS, ...timesLeft), MIN_KEY_RELEASE_TIMEOUT_MS);
   }
@@ -112,7 +144,7 @@ export class Term {
    * expire, so that the work must stop.
    */
   checkLoss(): LeaseLostError | undefined {
-    if (!this.#lossError && this.#deadline.workTimeLeftMs() <= 0) this.#markLost(this.#deadline.expiryReason());
+    if (!this.#lossError && this.#deadline.workTimeLeftMs() <= 0) this.#markLost(explain(this.#ending) ?? this.#deadline.expiryReason());
     return this.#lossError;
   }
 
@@ -128,14 +160,15 @@ export class Term {
     this.checkLoss(); // Check the local deadline first, so that a stall is reported as the cause.
     if ((grant.fencingToken ?? 0) !== this.token || !grant.validForMs) {
       this.#deadline.end();
-      this.#markLost(grant.detail ?? "this pod no longer holds the lock");
+      this.#markLost(explain(grant.reason) ?? explain(this.#ending) ?? grant.detail ?? "this pod no longer holds the lock");
     } else if (!this.#isReleased) {
       this.#applyGrant(grant, sentAt);
     }
   }
 
   /** Extends the deadline by a grant. If the grant announces a hand-over, also tells the work to stop. */
-  #applyGrant({ validForMs = 0, waitedMs = 0, handingOver }: Grant, sentAt: number): void {
+  #applyGrant({ validForMs = 0, waitedMs = 0, handingOver, ending }: Grant, sentAt: number): void {
+    this.#ending = ending;
     this.#deadline.extend(sentAt + waitedMs, validForMs);
     if (handingOver) this.#markLost(HANDING_OVER_REASON);
   }
@@ -155,6 +188,7 @@ export class Term {
    * need time to stop.
    */
   async renewUntilLost(renewal: Request): Promise<void> {
+    this.#deadline.watch();
     while (!this.checkLoss()) {
       const response = await this.#sidecar.send(renewal);
       if (!isRetryable(response)) this.update(response, response.sentAt);
@@ -206,7 +240,7 @@ export class Term {
     this.#isReleased = true;
     this.#deadline.end();
     this.#lossError ??= RELEASED_ERROR;
-    this.#workAbortController.abort(this.#lossError);
+    this.#abortWork(this.#lossError);
     clearTimeout(this.#overrunTimer);
     this.#callerSignal?.removeEventListener("abort", this.#onCallerAbort);
     this.sleeper.wake();
@@ -219,7 +253,25 @@ export class Term {
   }
 
   newLease(lock: string, name: string, slot = 0, fencingToken = this.token): Lease {
-    const { signal, check, validForMs } = this;
-    return { fencingToken, fence: fenceName(lock, name, slot), slot, signal, check, validForMs };
+    return leaseOf(this, fenceName(lock, name, slot), slot, fencingToken);
   }
+}
+
+function explain(ending = ""): string | undefined {
+  return EXPLANATIONS_BY_ENDING.get(ending);
+}
+
+/** The getter is an own property, so that a copy such as `{ ...lease }` has the signal too. */
+function leaseOf(term: Term, fence: string, slot: number, fencingToken: number): Lease {
+  const { check, validForMs } = term;
+  return {
+    fencingToken,
+    fence,
+    slot,
+    check,
+    validForMs,
+    get signal() {
+      return term.signal;
+    },
+  };
 }

@@ -63,7 +63,7 @@ export class InMemoryLocks {
     this.#lockStore.handOver(lock);
   }
 
-  /** Stops the fake sidecars of all pods. */
+  /** Stops the fake sidecars of all pods, and closes their connections. Calls then fail with an `UnavailableError`. */
   close(): void {
     for (const pod of this.#fakeSidecars.splice(0)) pod.close().closeAllConnections();
   }

@@ -28,6 +28,8 @@ export interface Lease {
   /**
    * Returns the remaining validity: the time during which no other process can hold the lock. It can be positive even
    * after the work was told to stop. The validity may end early if this process exits or its pod terminates.
+   *
+   * It is shorter than the lock's `leaseDuration` even while renewals succeed, so do not use it as a timeout. Pass `signal`.
    */
   readonly validForMs: () => number;
 }
@@ -45,7 +47,10 @@ export interface Shard extends Lease {
 }
 
 export interface Options {
-  /** Cancels the wait for the lock, or tells running work to stop. The lock is renewed until the work has settled. */
+  /**
+   * Cancels the wait for the lock, or tells running work to stop. The lock is renewed until the work has settled. Pass
+   * the signal of a shutdown to `lead` and `runShards`, but not to a call for keys whose work should finish.
+   */
   signal?: AbortSignal | undefined;
 }
 
@@ -66,6 +71,9 @@ export interface KeyOptions extends Options {
    * How long to wait while another caller holds the key. By default, `withKey` only waits until that holder proves to
    * be alive, which takes at most a third of its lease. It takes the key if the holder releases it meanwhile or has
    * crashed.
+   *
+   * It limits only the wait for a live holder. If the holder is overdue when the wait ends, the call waits up to one
+   * lease plus the lock's `lockDelay` longer, and takes over. Only `signal` ends that wait.
    *
    * If `signal` has a timeout, choose a wait that leaves time for the work. Otherwise the calls for a busy key get it
    * just before they abort.

@@ -1,11 +1,10 @@
 // What is special to Node, on the package as applications load it.
 import assert from "node:assert/strict";
-import { AsyncResource } from "node:async_hooks";
-import { EventEmitter, getEventListeners, once } from "node:events";
+import { getEventListeners, once } from "node:events";
 import { createRequire } from "node:module";
 import { after, test } from "node:test";
 import { setTimeout } from "node:timers/promises";
-import { HeldError, HoldfastError, LeaseLostError, NestedError } from "@holdfast-dev/client";
+import { HeldError, HoldfastError, LeaseLostError, UnavailableError } from "@holdfast-dev/client";
 import { InMemoryLocks } from "@holdfast-dev/client/testing";
 
 const locks = new InMemoryLocks();
@@ -34,6 +33,9 @@ test("wrong calls say what to do, and hold nothing", async () => {
     () => client.withKey("orders", "a", { ifAvailable: "false" }, assert.fail),
     () => client.withKey("orders", "a", async function* () {}),
     () => client.withKeys("orders", "ab", assert.fail),
+    () => client.withKeys("orders", [], assert.fail),
+    () => client.withKeys("orders", Array(17).keys(), assert.fail),
+    () => client.withKey("o".repeat(254), "a", assert.fail),
     () => client.once("orders", "a", assert.fail),
     () => client.lead("reports", Promise.resolve()),
   ];
@@ -42,34 +44,48 @@ test("wrong calls say what to do, and hold nothing", async () => {
   assert.equal(await client.withKey("orders", "a", () => "free"), "free");
 });
 
-test("a listener that is bound outside the work gets the key after that work", async () => {
-  const orders = new EventEmitter();
-  const calls = [];
-  const listener = () => calls.push(client.withKey("orders", "paid", { waitMs: 30_000 }, ({ fencingToken }) => fencingToken));
-  orders.on("paid", listener);
-  orders.on("paid", AsyncResource.bind(listener));
+test("errors name the lock and the key, and show invisible characters", async () => {
+  const key = "a\nb\u001b\u200b\u202e\u00a0 ä";
+  const names = String.raw`key "a\nb\u001b\u200b\u202e\u00a0 ä" of lock "orders"`;
 
-  const token = await client.withKey("orders", "paid", async ({ fencingToken }) => {
-    orders.emit("paid");
-    await assert.rejects(calls[0], (error) => error instanceof NestedError && error.message.includes("AsyncResource.bind"));
-    return fencingToken;
-  });
+  const revoked = client.withKey("orders", key, (lease) => (locks.revoke("orders", key), untilAborted(lease)));
+  await assert.rejects(revoked, new LeaseLostError(`${names}: the lease was lost: a revocation has ended it`));
 
-  assert.ok((await calls[1]) > token);
+  locks.hold("orders", key);
+  await assert.rejects(client.withKey("orders", key, assert.fail), new HeldError(`${names}: another caller holds the key`));
+  await assert.rejects(client.withKeys("orders", [key, 7], assert.fail), { message: /^keys "a.*ä", "7" of lock "orders": / });
+});
+
+test("a signal that is first read late has its reason already", async () => {
+  const controller = new AbortController();
+  const work = (lease) => (controller.abort("stop"), { ...lease }.signal.reason);
+
+  assert.equal(await client.withKey("orders", "a", { signal: controller.signal }, work), "stop");
+  assert.match((await client.withKey("orders", "a", (lease) => lease)).signal.reason.message, /was released/);
+});
+
+test("a closed fake serves nothing, not even on an open connection", async () => {
+  const closed = new InMemoryLocks();
+  const pod = await closed.pod();
+  await pod.withKey("orders", "a", () => {});
+
+  closed.close();
+
+  await assert.rejects(pod.withKey("orders", "a", assert.fail), UnavailableError);
 });
 
 test("an unknown option is refused, and the call holds nothing", async () => {
   const { signal } = new AbortController();
   const ofWithKey = "write { waitMs, ifAvailable, keepForMs, signal }";
   const calls = [
-    [() => client.withKey("orders", "a", { wait: 20_000 }, assert.fail), `withKey has no option wait; ${ofWithKey}`],
+    [() => client.withKey("orders", "a", { wait: 20_000 }, assert.fail), `withKey has no option "wait"; ${ofWithKey}`],
     [() => client.withKey("orders", "a", 5000, assert.fail), `withKey takes its options in a plain object; ${ofWithKey}`],
     [() => client.withKey("orders", "a", signal, assert.fail), `withKey takes its options in a plain object; ${ofWithKey}`],
-    [() => client.withKeys("orders", ["a"], { keepForMs: 5000 }, assert.fail), "withKeys has no option keepForMs; write { waitMs, signal }"],
-    [() => client.once("orders", "a", { keepFor: 5000 }, assert.fail), "once has no option keepFor; write { keepForMs, signal }"],
-    [() => client.lead("reports", { singal: signal }, assert.fail), "lead has no option singal; write { signal, exitOnOverrun }"],
-    [() => client.joinShards("outbox", { waitMs: 1 }), "joinShards has no option waitMs; write { signal }"],
-    [() => client.runShards("outbox", { waitMs: 1 }, assert.fail), "runShards has no option waitMs; write { signal, exitOnOverrun }"],
+    [() => client.withKeys("orders", ["a"], { keepForMs: 5000 }, assert.fail), `withKeys has no option "keepForMs"; write { waitMs, signal }`],
+    [() => client.once("orders", "a", { keepFor: 5000 }, assert.fail), `once has no option "keepFor"; write { keepForMs, signal }`],
+    [() => client.lead("reports", { singal: signal }, assert.fail), `lead has no option "singal"; write { signal, exitOnOverrun }`],
+    [() => client.joinShards("outbox", { waitMs: 1 }), `joinShards has no option "waitMs"; write { signal }`],
+    [() => client.runShards("outbox", { waitMs: 1 }, assert.fail), `runShards has no option "waitMs"; write { signal, exitOnOverrun }`],
   ];
   for (const [call, message] of calls) await assert.rejects(call(), new TypeError(message));
 
@@ -132,8 +148,8 @@ test("the work's own timeout is not taken for its cancellation", async (t) => {
   assert.deepEqual(logged.mock.calls.map((call) => call.arguments[1].cause.name), ["TimeoutError"]);
 });
 
-test("fake timers do not end a lease", async (t) => {
-  t.mock.timers.enable({ apis: ["setTimeout"] });
+test("fake timers neither end a lease nor stall a request", async (t) => {
+  t.mock.timers.enable();
   t.mock.method(performance, "now", () => 1e12);
 
   await client.withKey("orders", "a", ({ check }) => {

@@ -5,6 +5,8 @@ import { createServer } from "node:net";
 import { test } from "node:test";
 import { fenceName, keyName } from "../dist/formats.js";
 import { Holdfast, HoldfastError, LeaseLostError, shardOf } from "../dist/index.js";
+import { KeyCall } from "../dist/keys.js";
+import { quote } from "../dist/quote.js";
 import { errorOf, Sidecar } from "../dist/sidecar.js";
 import { Term } from "../dist/term.js";
 
@@ -31,6 +33,51 @@ test("check reads the clock while the event loop is blocked", () => {
   assert.equal(signal.aborted, false);
   assert.throws(check, (error) => error instanceof LeaseLostError && error.message.includes("this process was blocked"));
   assert.equal(signal.aborted, true);
+});
+
+test("a lost lease says what has ended it", () => {
+  const grant = { fencingToken: 1, validForMs: 60_000 };
+  const sidecar = { send: async () => ({ status: 204 }) };
+  const lossOf = (term) => {
+    const { message } = term.checkLoss();
+    void term.release();
+    return message;
+  };
+  const lossAfter = (...responses) => {
+    const term = new Term(sidecar, "orders", grant, performance.now());
+    for (const response of responses) term.update(response, performance.now());
+    return lossOf(term);
+  };
+
+  assert.match(lossOf(new Term(sidecar, "orders", { ...grant, ending: "max-hold" }, performance.now() - 60_000)), /maxHold/);
+  assert.match(lossAfter({ reason: "revoked", detail: "gone" }), /a revocation/);
+  assert.match(lossAfter({ ...grant, ending: "revoked" }, { detail: "gone" }), /a revocation/);
+  assert.match(lossAfter({ ...grant, ending: "max-hold" }, grant, { reason: "newer", detail: "gone" }), /: gone$/);
+});
+
+test("the later requests of a call say how long it has waited", async () => {
+  const requests = [];
+  const send = async ([, path, , headers]) => {
+    requests.push({ path, waited: headers["Holdfast-Waited-Ms"] });
+    return { status: [503, 409, 400][requests.length - 1], holder: null, sentAt: performance.now() };
+  };
+  const startedAt = performance.now();
+
+  await assert.rejects(new KeyCall({ url: "waited", send }, "orders", "a+b").run({ waitMs: 60_000 }, assert.fail), HoldfastError);
+
+  assert.deepEqual(requests[0], { path: "/v1/locks/orders/keys/a%2Bb/acquire", waited: undefined });
+  for (const { waited } of requests.slice(1)) assert.ok(/^\d+$/.test(waited) && waited > 0 && waited <= performance.now() - startedAt, waited);
+  assert.equal(requests.length, 3);
+});
+
+test("quoted text has only visible characters and spaces, and parses to the original", () => {
+  let seed = 1;
+  const random = (limit) => (seed = (seed * 48_271) % 0x7fffffff) % limit;
+  for (let i = 0; i < 5000; i++) {
+    const text = String.fromCodePoint(...Array.from({ length: 8 }, () => random([0x100, 0x3000, 0x110000][random(3)])));
+    assert.match(quote(text), /^[ \p{L}\p{M}\p{N}\p{P}\p{S}]+$/u);
+    assert.equal(JSON.parse(quote(text)), text);
+  }
 });
 
 test("only a missing sidecar is blamed on the label", async () => {

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { subscribe } from "node:diagnostics_channel";
 import { once } from "node:events";
+import { createRequire } from "node:module";
 import { createServer } from "node:net";
 import { test } from "node:test";
 import { Sidecar } from "../dist/sidecar.js";
@@ -9,10 +10,10 @@ const body = '{"detail":"ä\\r\\n"}';
 const size = Buffer.byteLength(body);
 const withLength = `HTTP/1.1 409 Conflict\r\nContent-Length: ${size}\r\n\r\n${body}`;
 
-test("requests pass node:http, and use a connection again, but not after an abort or a close", async (t) => {
+test("requests can be traced, and use a connection again, but not after an abort or a close", async (t) => {
   const sockets = [];
   const traced = [];
-  subscribe("http.client.request.start", ({ request }) => traced.push(request.path));
+  subscribe("undici:request:create", ({ request }) => traced.push(request.path));
   const server = createServer((socket) => {
     sockets.push(socket.on("error", () => {}));
     socket.on("data", (request) => request.includes("/silent") || socket.write(withLength));
@@ -35,4 +36,11 @@ test("requests pass node:http, and use a connection again, but not after an abor
   await once(sockets[1].end(), "close");
   assert.equal(await status("/"), 409);
   assert.equal(sockets.length, 3);
+});
+
+test("the client does not load the module of undici that replaces the dispatcher of fetch", () => {
+  const require = createRequire(import.meta.url);
+
+  assert.ok(require.resolve("undici/lib/dispatcher/client.js") in require.cache);
+  assert.ok(!(require.resolve("undici/lib/global.js") in require.cache));
 });

@@ -64,9 +64,10 @@ if (process.argv[2] === "in-memory") {
 }
 
 const controllers = new Map();
+const workerControllers = [];
 // The process then ends by itself, so the client must keep it alive for as long as it has something to do.
 process.on("SIGTERM", () => {
-  for (const controller of controllers.values()) controller.abort();
+  for (const controller of workerControllers) controller.abort();
   process.stdin.unref();
 });
 process.on("exit", () => console.error("the exit hook runs"));
@@ -78,6 +79,7 @@ lines.on("line", (line) => {
     controllers.get(id).abort();
   } else {
     controllers.set(id, new AbortController());
+    if (["leader", "shards"].includes(kind)) workerControllers.push(controllers.get(id));
     run({ id, kind, lock, behavior, keys, waitMs: Number(wait), signal: controllers.get(id).signal }).then(
       (hasRun) => log(id, "result", hasRun === false ? "done" : "ok"),
       (error) => {

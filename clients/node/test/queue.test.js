@@ -15,8 +15,8 @@ const RESPONSES = {
 };
 const currentCall = new AsyncLocalStorage();
 
-/** Resolves when all promise callbacks have run. */
-const settle = () => new Promise((resolve) => setImmediate(resolve));
+/** Resolves when all promise callbacks have run, also those behind the turn that the check for nesting takes. */
+const settle = () => new Promise((resolve) => setImmediate(() => setImmediate(resolve)));
 
 const clock = {
   time: 0,
@@ -65,20 +65,20 @@ class Scenario {
     else if (action === "release") call.release();
     else if (action === "cancel") call.controller.abort(new UnavailableError("the error of another call"));
     else if (action in RESPONSES) call.respond({ ...RESPONSES[action], leaseId: action === "grant" ? target : undefined });
-    else if (args.length === 4) this.calls.get(args[3]).runInWork(() => void this.start(action, target, args));
+    else if (args.length === 4) void this.start(action, target, args, this.calls.get(args[3]).leaseSignal);
     else void this.start(action, target, args);
     await settle();
   }
 
-  async start(action, name, [keyList, waitMs]) {
+  async start(action, name, [keyList, waitMs], outerSignal) {
     const call = { name, controller: new AbortController() };
     this.calls.set(name, call);
     const keys = expandRanges(keyList.replaceAll("$", name));
-    const { signal } = call.controller;
+    const signal = outerSignal ?? call.controller.signal;
     const options = action === "try" ? { signal, ifAvailable: true } : { signal, waitMs: Number(waitMs) };
-    const work = () => {
+    const work = (term) => {
       this.events.push(`${name} acquired`);
-      call.runInWork = AsyncLocalStorage.snapshot();
+      call.leaseSignal = term.signal;
       return new Promise((resolve) => (call.release = resolve));
     };
     try {

@@ -56,6 +56,7 @@ class Toolchains:
                 client = folder / "node_modules/@holdfast-dev/client"
                 shutil.copytree(ROOT / "clients/node/dist", client / "dist")
                 shutil.copy(ROOT / "clients/node/package.json", client)
+                shutil.copytree(ROOT / "clients/node/node_modules/undici", client / "node_modules/undici")
                 self._node_modules[key] = folder / "node_modules"
             return self._node_modules[key]
 

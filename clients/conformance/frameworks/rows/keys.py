@@ -30,15 +30,14 @@ NODE = """
 import { step } from "./work.mjs";
 {setup}
 const [due, from, to] = [new Date(0), "a", "b"];
-const bank = {
-  pay: (tx, order, token, { signal }) => Object.assign(tx, { token, signal }),
-  transfer: (from, token, to, other, { signal }) => step(from, token, signal),
-};
+const checkFence = (tx, fence, token) => void (tx.token ??= token);
+const markPaid = () => {};
+const moveBalance = () => {};
 const database = {
   async transaction(body) {
     const tx = {};
     await body(tx);
-    await step("commit", tx.token, tx.signal);
+    await step("commit", tx.token);
   },
 };
 const refreshPrices = ({ fencingToken, signal }) => step("prices", fencingToken, signal);
@@ -155,9 +154,9 @@ ROWS = [
     row(Command, "python-try", python("blocking=False")),
     row(Command, "python-keys", python("bank.transfer"), lock="accounts"),
     row(Once, "python-once", python("client.once")),
-    row(Command, "node-key", node("bank.pay")),
+    row(Command, "node-key", node("markPaid")),
     row(Command, "node-try", node("ifAvailable")),
-    row(Command, "node-keys", node("bank.transfer"), lock="accounts"),
+    row(Command, "node-keys", node("moveBalance"), lock="accounts"),
     row(Once, "node-once", node("holdfast.once")),
     row(Command, "go-try", go("TryWithKey")),
     row(Command, "go-keys", go("ctx.Deadline()", "ledger.Transfer"), lock="accounts"),
