@@ -1,4 +1,4 @@
-// Command benchmarks runs redsync, Holdfast's client or bare HTTP calls. The class ProcessPairs describes its input and output.
+// Command benchmarks runs redsync, Holdfast's client or bare HTTP calls. SubprocessPairLoop describes its input and output.
 package main
 
 import (
@@ -32,10 +32,31 @@ func must(err error) {
 	}
 }
 
-func client() pair {
-	client := holdfast.New()
-	return func(key string) {
-		must(client.WithKey(context.Background(), "benchmark", key, func(context.Context, holdfast.Lease) error { return nil }))
+func noWork[Lease any](context.Context, Lease) error { return nil }
+
+func expect(isExpected bool, result any) {
+	if !isExpected {
+		log.Fatal("unexpected result: ", result)
+	}
+}
+
+// clientPairs returns the calls of Holdfast's client, by their names in the enum ClientVariant.
+func clientPairs() map[string]pair {
+	ctx, client := context.Background(), holdfast.New()
+	return map[string]pair{
+		"CLIENT": func(key string) { must(client.WithKey(ctx, "benchmark", key, noWork)) },
+		"CLIENT_KEYS": func(key string) {
+			must(client.WithKeys(ctx, "benchmark", []string{key + "a", key + "b", key + "c", key + "d"}, noWork))
+		},
+		"CLIENT_ONCE": func(key string) {
+			hasRun, err := client.Once(ctx, "benchmark", key+"-"+strconv.FormatInt(time.Now().UnixNano(), 10), time.Second, noWork)
+			expect(hasRun && err == nil, err)
+		},
+		"CLIENT_LAST_SLOT": func(string) { must(client.TryWithKey(ctx, "semaphore", "nearly-full", noWork)) },
+		"CLIENT_REFUSAL": func(string) {
+			err := client.TryWithKey(ctx, "semaphore", "full", noWork)
+			expect(errors.Is(err, holdfast.ErrHeld), err)
+		},
 	}
 }
 
@@ -99,7 +120,9 @@ func (p pair) throughput(key string, callers int, end time.Time) []int64 {
 }
 
 func main() {
-	p := map[string]func() pair{"CLIENT": client, "BARE_HTTP": bareHTTP, "LIBRARY": library}[os.Args[1]]()
+	pairs := clientPairs()
+	pairs["BARE_HTTP"], pairs["LIBRARY"] = bareHTTP(), library()
+	p := pairs[os.Args[1]]
 	for lines := bufio.NewScanner(os.Stdin); lines.Scan(); {
 		words := strings.Fields(lines.Text())
 		millis, _ := strconv.Atoi(words[len(words)-1])

@@ -1,27 +1,56 @@
-// Runs a contestant in Node. The class ProcessPairs describes its input and output.
+// Runs a contestant in Node. SubprocessPairLoop describes its input and output.
+import assert from "node:assert";
 import { createInterface } from "node:readline";
 import Redis from "ioredis";
+import { RedlockSemaphore } from "redis-semaphore";
 import Redlock from "redlock";
 
 const LEASE_MS = 30_000;
-const [writes, ...ports] = process.argv.slice(2);
-const clients = ports.map(
-  (port) => new Redis({ host: "127.0.0.1", port: Number(port), enableAutoPipelining: writes === "AUTO_PIPELINED" }),
-);
+const HOLDERS = 50;
+const [variant, ...ports] = process.argv.slice(2);
+const enableAutoPipelining = variant === "AUTO_PIPELINED" || variant === "LIBRARY_KEYS";
+const clients = ports.map((port) => new Redis({ host: "127.0.0.1", port: Number(port), enableAutoPipelining }));
 const redlock = new (Redlock.default ?? Redlock)(clients, { retryCount: 0 });
+const pair = await openPair();
 
-const pair = /^(CLIENT|BARE_HTTP)$/.test(writes) ? (await import("./sidecar.mjs")).pairs[writes] : pairOfRedlock;
+async function openPair() {
+  switch (variant) {
+    case "EACH":
+    case "LIBRARY":
+    case "AUTO_PIPELINED":
+      return (key) => pairOfRedlock([key]);
+    case "LIBRARY_KEYS":
+      return (key) => pairOfRedlock([`${key}a`, `${key}b`, `${key}c`, `${key}d`]);
+    case "LIBRARY_LAST_SLOT":
+      return openSemaphore(HOLDERS - 1);
+    case "LIBRARY_REFUSAL":
+      return openSemaphore(HOLDERS);
+    default:
+      return (await import("./sidecar.mjs")).pairs[variant];
+  }
+}
 
-async function pairOfRedlock(key) {
-  const lock = await redlock.acquire(key, LEASE_MS);
+async function pairOfRedlock(keys) {
+  const lock = await redlock.acquire(keys, LEASE_MS);
   await lock.release();
+}
+
+async function openSemaphore(heldSlots) {
+  const options = { lockTimeout: LEASE_MS, acquireAttemptsLimit: 1, retryInterval: 0 };
+  const newCaller = () => new RedlockSemaphore(clients, variant, HOLDERS, options);
+  for (let i = 0; i < heldSlots; i++) await newCaller().acquire();
+  return async () => {
+    const caller = newCaller();
+    assert.equal(await caller.tryAcquire(), heldSlots < HOLDERS);
+    await caller.release();
+  };
 }
 
 async function latency(key, ms) {
   const nanos = [];
   const end = process.hrtime.bigint() + BigInt(ms) * 1_000_000n;
   for (let start = process.hrtime.bigint(); start < end; ) {
-    await pair([key]);
+    await pair(key);
     const now = process.hrtime.bigint();
     nanos.push(Number(now - start));
     start = now;
@@ -39,7 +68,7 @@ async function throughput(key, callers, ms) {
       pairs++;
     }
   };
-  await Promise.all(Array.from({ length: callers }, (_, i) => caller([`${key}-${i}`])));
+  await Promise.all(Array.from({ length: callers }, (_, i) => caller(`${key}-${i}`)));
   return [pairs, Number(process.hrtime.bigint() - start)];
 }
 

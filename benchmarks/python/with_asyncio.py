@@ -1,6 +1,7 @@
-"""Runs a contestant of the row "clients" on asyncio. The class ProcessPairs describes its input and output."""
+"""Runs a contestant of the row "clients" on asyncio. SubprocessPairLoop describes its input and output."""
 
 import asyncio
+import contextlib
 import functools
 import os
 import sys
@@ -18,6 +19,31 @@ NODES = [redis.asyncio.Redis(host="127.0.0.1", port=int(port)) for port in sys.a
 async def client(key: str) -> None:
     async with CLIENT.key("benchmark", key):
         pass
+
+
+async def client_keys(key: str) -> None:
+    async with CLIENT.keys("benchmark", [key + suffix for suffix in "abcd"]):
+        pass
+
+
+async def no_work(_: holdfast.Lease) -> None:
+    pass
+
+
+async def client_once(key: str) -> None:
+    if not await CLIENT.once("benchmark", f"{key}-{time.time_ns()}", no_work, keep_for=1):
+        raise AssertionError("the work has not run")
+
+
+async def client_last_slot(_: str) -> None:
+    async with CLIENT.key("semaphore", "nearly-full", blocking=False):
+        pass
+
+
+async def client_refusal(_: str) -> None:
+    with contextlib.suppress(holdfast.HeldError):
+        async with CLIENT.key("semaphore", "full", blocking=False):
+            raise AssertionError("a slot was free")
 
 
 @functools.cache
@@ -38,10 +64,14 @@ async def library(key: str) -> None:
     await asyncio.gather(*(lock.release() for lock in locks))
 
 
+VARIANTS = [client, client_keys, client_once, client_last_slot, client_refusal, bare_http, library]
+PAIR = next(variant for variant in VARIANTS if variant.__name__ == sys.argv[1].lower())
+
+
 async def latencies(key: str, end: int) -> list[int]:
-    pair, nanos = {"CLIENT": client, "BARE_HTTP": bare_http, "LIBRARY": library}[sys.argv[1]], []
+    nanos = []
     while (start := time.monotonic_ns()) < end:
-        await pair(key)
+        await PAIR(key)
         nanos.append(time.monotonic_ns() - start)
     return nanos
 

@@ -1,4 +1,4 @@
-"""Runs a contestant of the row "clients" on threads. The class ProcessPairs describes its input and output."""
+"""Runs a contestant of the row "clients" on threads. SubprocessPairLoop describes its input and output."""
 
 import contextlib
 import functools
@@ -22,6 +22,26 @@ def client(key: str) -> None:
         pass
 
 
+def client_keys(key: str) -> None:
+    with CLIENT.keys("benchmark", [key + suffix for suffix in "abcd"]):
+        pass
+
+
+def client_once(key: str) -> None:
+    if not CLIENT.once("benchmark", f"{key}-{time.time_ns()}", lambda _: None, keep_for=1):
+        raise AssertionError("the work has not run")
+
+
+def client_last_slot(_: str) -> None:
+    with CLIENT.key("semaphore", "nearly-full", blocking=False):
+        pass
+
+
+def client_refusal(_: str) -> None:
+    with contextlib.suppress(holdfast.HeldError), CLIENT.key("semaphore", "full", blocking=False):
+        raise AssertionError("a slot was free")
+
+
 @functools.cache
 def connection_of(key: str) -> http.client.HTTPConnection:
     return http.client.HTTPConnection(os.environ["HOLDFAST_URL"].removeprefix("http://"))
@@ -40,10 +60,14 @@ def library(key: str) -> None:
             locks.enter_context(node.lock(key, timeout=30))
 
 
+VARIANTS = [client, client_keys, client_once, client_last_slot, client_refusal, bare_http, library]
+PAIR = next(variant for variant in VARIANTS if variant.__name__ == sys.argv[1].lower())
+
+
 def latencies(key: str, end: int) -> list[int]:
-    pair, nanos = {"CLIENT": client, "BARE_HTTP": bare_http, "LIBRARY": library}[sys.argv[1]], []
+    nanos = []
     while (start := time.monotonic_ns()) < end:
-        pair(key)
+        PAIR(key)
         nanos.append(time.monotonic_ns() - start)
     return nanos
 

@@ -10,6 +10,9 @@ final class Contestants {
     final Contestant sequentialJedis = new SequentialJedis();
     final Contestant redissonLock = new Redisson(Redisson.Kind.RLOCK_ON_ONE_NODE);
     final Contestant redissonRedLock = new Redisson(Redisson.Kind.RED_LOCK);
+    final Contestant redissonMultiLock = new Redisson(Redisson.Kind.FOUR_KEYS_ON_ONE_NODE);
+    final Contestant redissonLastSlot = new RedissonSemaphore(MeasuredSidecar.HOLDERS - 1);
+    final Contestant redissonRefusal = new RedissonSemaphore(MeasuredSidecar.HOLDERS);
     final Contestant etcd = new Etcd();
     final Contestant holdfast = new HoldfastLibrary();
     final Contestant overHttp = new SidecarHttpContestant();

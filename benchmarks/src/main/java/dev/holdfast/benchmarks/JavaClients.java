@@ -7,17 +7,35 @@ import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
 import java.time.Duration;
+import java.util.List;
 
 /**
- * The two Java contestants of the benchmark {@code clients} that call the sidecar: the Holdfast client, and bare HTTP.
+ * The Java contestants of the benchmark {@code clients} that call the sidecar: the Holdfast client, and bare HTTP.
  */
 final class JavaClients {
     private JavaClients() {}
 
-    record Client(Holdfast holdfast) implements LockClient {
+    /** The client releases a key when the work ends, so {@link #acquireFreeLock} makes the whole call. */
+    record Client(Holdfast holdfast, ClientVariant.Call call) implements LockClient {
         @Override
         public HeldLock acquireFreeLock(String key) throws InterruptedException {
-            return holdfast.acquire(MeasuredSidecar.LOCK, key, Duration.ZERO).orElseThrow()::close;
+            var hasRun = switch (call) {
+                case ONE_KEY -> holdfast.withKey(MeasuredSidecar.LOCK, key, Duration.ZERO, _ -> {});
+                case KEYS ->
+                    holdfast.withKeys(
+                            MeasuredSidecar.LOCK,
+                            List.of(key + "a", key + "b", key + "c", key + "d"),
+                            Duration.ZERO,
+                            _ -> {});
+                case ONCE ->
+                    holdfast.once(MeasuredSidecar.LOCK, key + "-" + System.nanoTime(), Duration.ofSeconds(1), _ -> {});
+                case LAST_SLOT -> holdfast.tryWithKey(MeasuredSidecar.SEMAPHORE, "nearly-full", _ -> {});
+                case REFUSAL -> holdfast.tryWithKey(MeasuredSidecar.SEMAPHORE, "full", _ -> {});
+            };
+            if (hasRun == (call == ClientVariant.Call.REFUSAL)) {
+                throw new IllegalStateException(call + " has returned " + hasRun);
+            }
+            return () -> {};
         }
 
         @Override

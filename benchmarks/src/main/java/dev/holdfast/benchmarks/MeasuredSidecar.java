@@ -2,6 +2,7 @@ package dev.holdfast.benchmarks;
 
 import dev.holdfast.kit.CommandLine;
 import dev.holdfast.kit.FreePorts;
+import dev.holdfast.kit.HttpCalls;
 import dev.holdfast.kit.Jdk;
 import dev.holdfast.kit.TemporaryFolders;
 import dev.holdfast.sidecar.SidecarMain;
@@ -13,6 +14,7 @@ import java.net.http.HttpResponse;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Map;
 import java.util.stream.Collectors;
 
 /**
@@ -21,21 +23,50 @@ import java.util.stream.Collectors;
  */
 record MeasuredSidecar(Process process, int port, Path directory) implements AutoCloseable {
     static final String LOCK = "benchmark";
+    static final String SEMAPHORE = "semaphore";
+    static final int HOLDERS = 50;
     private static final Duration START_TIMEOUT = Duration.ofSeconds(15);
 
     /** Starts a sidecar, and waits until it serves. */
     static MeasuredSidecar start(Testbed testbed, String pod, Duration lease) throws IOException, InterruptedException {
+        return start(testbed, pod, lease, Map.of(LOCK, 1));
+    }
+
+    /** Starts a sidecar that also has the lock {@link #SEMAPHORE}, with {@link #HOLDERS} holders. */
+    static MeasuredSidecar startWithSemaphore(Testbed testbed, String pod, Duration lease)
+            throws IOException, InterruptedException {
+        return start(testbed, pod, lease, Map.of(LOCK, 1, SEMAPHORE, HOLDERS));
+    }
+
+    private static MeasuredSidecar start(
+            Testbed testbed, String pod, Duration lease, Map<String, Integer> holdersByLock)
+            throws IOException, InterruptedException {
         var home = Path.of(System.getProperty("holdfast.benchmarks.home", "."));
         var options = Files.readString(home.resolve("../sidecar/src/image/java.args"));
-        return start(testbed, pod, lease, options, Jdk.classPath());
+        return start(testbed, pod, lease, holdersByLock, options, Jdk.classPath());
     }
 
     /** @param options the text of a version's {@code java.args} */
     static MeasuredSidecar start(Testbed testbed, String pod, Duration lease, String options, String classPath)
             throws IOException, InterruptedException {
+        return start(testbed, pod, lease, Map.of(LOCK, 1), options, classPath);
+    }
+
+    private static MeasuredSidecar start(
+            Testbed testbed,
+            String pod,
+            Duration lease,
+            Map<String, Integer> holdersByLock,
+            String options,
+            String classPath)
+            throws IOException, InterruptedException {
         var directory = Files.createTempDirectory("holdfast-benchmark");
         var locks = Files.createDirectories(directory.resolve("locks"));
-        Files.writeString(locks.resolve(LOCK + ".json"), configuration(testbed, lease));
+        for (var lock : holdersByLock.entrySet()) {
+            Files.writeString(
+                    locks.resolve(lock.getKey() + ".json"),
+                    configuration(testbed, lock.getKey(), lock.getValue(), lease));
+        }
         var port = FreePorts.pair();
         var process = CommandLine.java(options.lines()
                         .filter(line -> !line.isBlank() && !line.startsWith("#"))
@@ -52,19 +83,34 @@ record MeasuredSidecar(Process process, int port, Path directory) implements Aut
         return sidecar;
     }
 
-    private static String configuration(Testbed testbed, Duration lease) {
+    private static String configuration(Testbed testbed, String lock, int holders, Duration lease) {
         var nodes = testbed.redisPorts().stream()
                 .map(port -> "\"127.0.0.1:" + port + "\"")
                 .collect(Collectors.joining(","));
         return """
-                {"lock": "%s", "mode": "Mutex", "leaseDuration": "%ds",
+                {"lock": "%s", "mode": "Mutex", "holders": %d, "leaseDuration": "%ds",
                  "nodeSet": {"name": "benchmarks", "uid": "%s", "maxLeaseDuration": "60s", "nodes": [%s]}}
-                """.formatted(LOCK, lease.toSeconds(), testbed.setUid(), nodes);
+                """.formatted(lock, holders, lease.toSeconds(), testbed.setUid(), nodes);
     }
 
     /** The address of a path below the lock. */
     URI uri(String path) {
         return URI.create("http://127.0.0.1:" + port + "/v1/locks/" + LOCK + "/" + path);
+    }
+
+    /** Acquires slots of a key of {@link #SEMAPHORE}, which this sidecar renews until it exits. */
+    void holdSlots(String key, int slots) throws IOException, InterruptedException {
+        var request = HttpRequest.newBuilder(uri("").resolve("../" + SEMAPHORE + "/keys/" + key + "/acquire"))
+                .POST(HttpRequest.BodyPublishers.ofString("{\"autoRenew\": true}"))
+                .build();
+        try (var client = HttpCalls.newClient()) {
+            for (var i = 0; i < slots; i++) {
+                var response = client.send(request, HttpResponse.BodyHandlers.ofString());
+                if (response.statusCode() != 201) {
+                    throw new IOException("cannot hold a slot of " + key + ": " + response.body());
+                }
+            }
+        }
     }
 
     private void awaitServing() throws IOException, InterruptedException {

@@ -10,10 +10,11 @@ import org.redisson.api.RLock;
 import org.redisson.api.RedissonClient;
 import org.redisson.config.Config;
 
-/** Redisson's RLock on one node, or its deprecated RedLock on all nodes. Redisson's watchdog renews them. */
+/** Redisson's RLock or multi-lock on one node, or its deprecated RedLock on all nodes. Redisson's watchdog renews them. */
 final class Redisson implements Contestant {
     enum Kind {
         RLOCK_ON_ONE_NODE,
+        FOUR_KEYS_ON_ONE_NODE,
         RED_LOCK
     }
 
@@ -27,6 +28,7 @@ final class Redisson implements Contestant {
     public String name() {
         return switch (kind) {
             case RLOCK_ON_ONE_NODE -> "Redisson RLock, 1 node";
+            case FOUR_KEYS_ON_ONE_NODE -> "Redisson multi-lock, 1 node";
             case RED_LOCK -> "Redisson RedLock";
         };
     }
@@ -34,20 +36,21 @@ final class Redisson implements Contestant {
     @Override
     public LockClient client(Testbed testbed, Duration lease) {
         var ports = switch (kind) {
-            case RLOCK_ON_ONE_NODE -> testbed.redisPorts().subList(0, 1);
+            case RLOCK_ON_ONE_NODE, FOUR_KEYS_ON_ONE_NODE ->
+                testbed.redisPorts().subList(0, 1);
             case RED_LOCK -> testbed.redisPorts();
         };
         return new Client(ports.stream().map(port -> connect(port, lease)).toList(), lease);
     }
 
-    private static RedissonClient connect(int port, Duration lease) {
+    static RedissonClient connect(int port, Duration lease) {
         var config = new Config();
         config.setLockWatchdogTimeout(lease.toMillis());
         config.useSingleServer().setAddress("redis://127.0.0.1:" + port).setConnectionMinimumIdleSize(64);
         return org.redisson.Redisson.create(config);
     }
 
-    private static final class Client implements LockClient {
+    private final class Client implements LockClient {
         private final List<RedissonClient> nodes;
         private final Duration lease;
         private final Map<String, RLock> locks = new ConcurrentHashMap<>();
@@ -79,6 +82,9 @@ final class Redisson implements Contestant {
 
         @SuppressWarnings("deprecation") // The benchmark measures RedLock on purpose.
         private RLock newLock(String key) {
+            if (kind == Kind.FOUR_KEYS_ON_ONE_NODE) { // Unlike a multi-lock of RLocks, this needs only one script call.
+                return nodes.getFirst().getMultiLock("group-" + key, List.of("a", "b", "c", "d"));
+            }
             var single = nodes.stream().map(node -> node.getLock(key)).toArray(RLock[]::new);
             return single.length == 1 ? single[0] : new RedissonRedLock(single);
         }

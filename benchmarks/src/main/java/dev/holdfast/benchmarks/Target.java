@@ -39,6 +39,7 @@ enum Target {
             Kind.AIM, "busy machine, 64 callers by HTTP, pairs/s", Comparison.AT_LEAST, 1, "× node-redlock"),
     CLIENT_OVERHEAD(
             Kind.AIM, "time of a pair with a client, the highest ratio", Comparison.AT_MOST, 1.15, "× bare HTTP calls"),
+    NODE_CLIENT(Kind.AIM, "Node's client, 64 callers, pairs/s", Comparison.AT_LEAST, 0.85, "× bare calls with undici"),
     WAITING_PODS(Kind.AIM, "100 pods that wait for one key, time", Comparison.AT_MOST, 12, "× 10 pods"),
     STANDBYS(Kind.AIM, "5,000 locks with a standby each, CPU of a node", Comparison.AT_MOST, 1.5, "× without standbys"),
     RENEWALS(Kind.AIM, "5,000 locks without standbys, CPU of a node", Comparison.AT_MOST, 2, "× Redisson"),

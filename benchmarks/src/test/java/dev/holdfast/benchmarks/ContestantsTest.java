@@ -38,6 +38,8 @@ class ContestantsTest {
                 all.sequentialJedis,
                 all.redissonLock,
                 all.redissonRedLock,
+                all.redissonMultiLock,
+                all.redissonLastSlot,
                 all.etcd,
                 all.holdfast);
     }
