@@ -15,6 +15,8 @@ const OUTCOMES = {
   RangeError: "thrown",
 };
 
+const terminated = new AbortController();
+
 const log = (...words) => console.log([Date.now(), ...words].map(encodeURIComponent).join(" "));
 
 async function run(call) {
@@ -48,6 +50,14 @@ async function work(call, leases) {
     if (call.behavior === "stray") setInterval(leases[0].validForMs, 100);
     if (["throw", "stray"].includes(call.behavior)) throw new RangeError("the work has failed");
     if (call.behavior === "nest") return await run({ ...call, behavior: "return" });
+    if (call.behavior.startsWith("finish-")) {
+      await setTimeout(Number(call.behavior.replace("finish-", "")), null, { signal: leases[0].signal });
+      return await run({ ...call, kind: "key", behavior: "return", keys: ["inner"] });
+    }
+    if (call.behavior.startsWith("step-")) {
+      await setTimeout(1e6, null, { signal: terminated.signal }).catch(() => {});
+      return await setTimeout(Number(call.behavior.replace("step-", "")));
+    }
     if (call.behavior === "busy") return await setTimeout(300);
     const holding = setTimeout(1e6, null, { signal: leases[0].signal });
     if (call.behavior === "fail") await holding.catch(() => Promise.reject(new RangeError("the cleanup has gone wrong")));
@@ -68,6 +78,7 @@ const workerControllers = [];
 // The process then ends by itself, so the client must keep it alive for as long as it has something to do.
 process.on("SIGTERM", () => {
   for (const controller of workerControllers) controller.abort();
+  terminated.abort();
   process.stdin.unref();
 });
 process.on("exit", () => console.error("the exit hook runs"));
@@ -84,6 +95,7 @@ lines.on("line", (line) => {
       (hasRun) => log(id, "result", hasRun === false ? "done" : "ok"),
       (error) => {
         if (error.name === "HoldfastError") log(id, "refusal", error.message);
+        if (error.name === "LeaseLostError") log(id, "loss", error.message);
         log(id, "result", OUTCOMES[error.name] ?? error.stack);
       },
     );

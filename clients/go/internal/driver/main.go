@@ -143,6 +143,16 @@ func (c call) simulateWork(ctx context.Context, leases ...holdfast.Lease) error 
 		c.log("start", url.QueryEscape(lease.Fence()), lease.FencingToken())
 		defer c.log("stop", url.QueryEscape(lease.Fence()), lease.FencingToken())
 	}
+	if millis, isFinish := strings.CutPrefix(c.behavior, "finish-"); isFinish {
+		duration, _ := time.ParseDuration(millis + "ms")
+		select {
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		case <-time.After(duration):
+		}
+		c.kind, c.behavior, c.keys = "key", "return", []string{"inner"}
+		return c.run(ctx)
+	}
 	switch c.behavior {
 	case "return":
 		return nil
