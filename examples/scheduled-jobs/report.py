@@ -25,10 +25,16 @@ client = holdfast.Client()
 is_stopping = False
 
 
+def check(lease: holdfast.Lease) -> None:
+    lease.check()
+    if is_stopping:  # Closing the client does not stop work that holds a key.
+        raise InterruptedError("the pod is stopping")
+
+
 def write_report(due: str, lease: holdfast.Lease) -> None:
     """Must raise an exception unless it has finished."""
     print(f"report of {due} with token {lease.fencing_token}", flush=True)
-    lease.sleep(1)  # Your work. Call lease.check() before each step.
+    lease.sleep(1)  # Your work. Call check(lease) before each step.
 
 
 def next_due(after: int) -> int:
@@ -50,7 +56,7 @@ def run(due: int) -> None:
         if time.time() > due + WINDOW:
             raise TimeoutError("the run's window is over")
         with client.key(LOCK, JOB, wait=WINDOW) as lease:
-            due_lease.check()  # It may have been lost during the wait.
+            check(due_lease)  # It may have been lost during the wait.
             watchdog = threading.Timer(RUN_TIMEOUT, exit_process)
             watchdog.start()
             try:

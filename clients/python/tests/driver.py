@@ -96,12 +96,24 @@ class Call:
 
 class ThreadCall(Call):
     def start(self):
-        self.client = holdfast.Client(**self.client_options)
+        self.client, self.key_leases, self.is_cancelled = holdfast.Client(**self.client_options), [], False
         if self.behavior.startswith("step-"):  # Only the main thread learns of sys.exit().
             self.report(self.run)
             sys.exit()
         threading.Thread(target=self.report, args=[self.run]).start()
-        return self.client.close
+        return self.cancel
+
+    def cancel(self):
+        """Closing the client lets the work of a key finish, so this also stands in for the application's stop flag."""
+        self.is_cancelled = True
+        self.client.close()
+        for lease in self.key_leases:
+            lease._term.stop()
+
+    def cancellable(self, lease):
+        self.key_leases.append(lease)
+        if self.is_cancelled:
+            self.cancel()
 
     def run(self):
         if self.kind in ("key", "try", "keep"):
@@ -119,6 +131,8 @@ class ThreadCall(Call):
             self.client.run_shards(self.lock, self.work)
 
     def work(self, *leases):
+        if self.kind not in ("leader", "shards"):
+            self.cancellable(leases[0])
         if self.behavior.startswith("step-"):
             self.step(leases)
             return

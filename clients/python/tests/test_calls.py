@@ -2,7 +2,6 @@
 
 import asyncio
 import contextlib
-import contextvars
 import decimal
 import enum
 import faulthandler
@@ -59,7 +58,7 @@ def test_work_that_was_not_kept_is_reported(locks, caplog):
     with contextlib.suppress(holdfast.LeaseLostError), locks.pod().key("orders", "b", keep_for=60) as lease:
         lease.on_end(lambda: locks.revoke("orders"))
 
-    assert "orders/b is done, but the sidecar did not save that" in caplog.text
+    assert "key 'b' of orders is done, but the sidecar did not save that" in caplog.text
 
 
 def test_signal_handler_may_close_the_client_and_take_a_key(locks):
@@ -74,7 +73,7 @@ def test_signal_handler_may_close_the_client_and_take_a_key(locks):
                 pass
 
         previous = signal.signal(signal.SIGALRM, handle)
-        with pytest.raises(holdfast.ClosedError), client.key("orders", "a") as lease:
+        with pytest.raises(holdfast.ClosedError), client.leader("reports") as lease, client.key("orders", "a"):
             signal.setitimer(signal.ITIMER_REAL, seeded.uniform(0.0001, 0.002))
             while True:
                 lease.sleep(0.00001)
@@ -136,39 +135,6 @@ def test_loss_of_one_key_is_the_loss_of_all(locks):
     with pytest.raises(holdfast.LeaseLostError), locks.pod().keys("orders", ["a", "b"]) as leases:
         locks.revoke("orders", "b")
         leases["a"].sleep(5)
-
-
-def test_task_in_an_empty_context_gets_the_key_after_the_block(locks):
-    client = locks.async_pod()
-
-    async def listener(wait):
-        async with client.key("orders", "a", wait=wait) as lease:
-            return lease.fencing_token
-
-    async def main():
-        async with client.key("orders", "a") as lease:
-            with pytest.raises(holdfast.NestedError, match=re.escape("context=contextvars.Context()")):
-                await asyncio.create_task(listener(30))
-            independent = asyncio.create_task(listener(30), context=contextvars.Context())
-            with pytest.raises(holdfast.HeldError):
-                await asyncio.create_task(listener(0.01), context=contextvars.Context())
-        assert await independent > lease.fencing_token
-
-    asyncio.run(main())
-
-
-def test_thread_in_an_empty_context_waits_for_the_key(locks):
-    client = locks.pod()
-    listener = client.key("orders", "a", wait=0.01)(lambda: None)
-
-    async def main():
-        with pytest.raises(holdfast.NestedError, match=re.escape("contextvars.Context().run")):
-            await asyncio.to_thread(listener)
-        with pytest.raises(holdfast.HeldError):
-            await asyncio.to_thread(contextvars.Context().run, listener)
-
-    with client.key("orders", "a"):
-        asyncio.run(main())
 
 
 def test_readme_tests_an_application():

@@ -231,7 +231,7 @@ class TestFork:
                 sys.exit(0 if "os._exit" in str(error) else 1)
 
 
-@pytest.mark.parametrize("end", ["return", "hand_over", "close"])
+@pytest.mark.parametrize("end", ["return", "hand_over"])
 def test_release_waits_for_the_callback(locks, end, caplog):
     client, seen = locks.pod(), []
 
@@ -244,7 +244,7 @@ def test_release_waits_for_the_callback(locks, end, caplog):
         lease.on_end(lambda: 1 / 0)
         lease.on_end(shutdown)
         if end != "return":
-            {"hand_over": lambda: locks.hand_over("orders"), "close": client.close}[end]()
+            locks.hand_over("orders")
             while not seen:
                 time.sleep(0.01)
 

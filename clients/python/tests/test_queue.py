@@ -91,13 +91,13 @@ class Scenario(Sidecar):
             finally:
                 await term.release()
 
-    async def send(self, request, timeout=REQUEST_TIMEOUT, *, is_long_running=False):
+    async def send(self, request, timeout=REQUEST_TIMEOUT, *, check=None):
         """Answers a release at once, and other requests when a step says so."""
         name, sent_at = current_call.get(), self.clock.now()
         if request.method == "DELETE":
             self.events.append(f"{request.path.rpartition('/')[2]} send release")
             return Response(204, {}, sent_at)
-        if is_long_running and f"Holdfast-Pid: {os.getpid()}\r\n" not in request.headers:
+        if check and f"Holdfast-Pid: {os.getpid()}\r\n" not in request.headers:
             self.events.append(f"{name} omits Holdfast-Pid")
         if "Holdfast-Cancel: true\r\n" in request.headers:
             kind = "cancel"
@@ -108,7 +108,7 @@ class Scenario(Sidecar):
         self.events.append(f"{name} send {kind}")
         response = self.responses[name] = asyncio.Future()
         try:
-            async with asyncio.timeout(None if is_long_running else timeout):
+            async with asyncio.timeout(None if check else timeout):
                 return Response(*await response, sent_at)
         except TimeoutError:
             return Response(0, {}, sent_at)

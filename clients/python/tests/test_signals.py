@@ -76,7 +76,7 @@ def test_error_in_the_start_of_the_renewals_releases_the_lock(locks, monkeypatch
     client, rival = locks.pod(), locks.pod()
 
     def start(job):
-        if not client._sidecar.close_callbacks or "_reconnect_loop" in repr(job):
+        if not (client._sidecar.close_callbacks or "_run_timer" in repr(job)) or "_reconnect_loop" in repr(job):
             return ThreadRuntime.start(THREAD_RUNTIME, job)
         raise TimeoutError
 

@@ -278,7 +278,7 @@ ROWS = [
                     "RETRY_DELAY = 60": "RETRY_DELAY = 1",
                     "RUN_TIMEOUT = 3600": 'RUN_TIMEOUT = int(os.environ["RUN_TIMEOUT"])',
                     "lease.sleep(1)": 'user.step(f"prepare-{due}", lease.fencing_token); lease.sleep(0.05); '
-                    'user.step(f"commit-{due}", lease.fencing_token)',
+                    'check(lease); user.step(f"commit-{due}", lease.fencing_token)',
                 },
             )
         },

@@ -8,16 +8,16 @@ from harness import MUTEX, Command, Once, Row, block, edit, statement
 
 PYTHON = """
 from datetime import UTC, datetime
-import contextlib, types, work
+import contextlib, work
 {setup}
 due, source, target, tokens = datetime(2030, 1, 31, tzinfo=UTC), "a", "b", []
-bank = types.SimpleNamespace(
-    pay=lambda order, token: tokens.append(token), transfer=lambda source, token, *_: work.step(source, token)
-)
 refresh_prices = lambda: work.step("prices")
 write_report = lambda lease: work.step("report", lease.fencing_token)
 
 class database:
+    mark_paid = lambda order, token: tokens.append(token)
+    transfer = lambda source, token, *_: work.step(source, token)
+
     @contextlib.contextmanager
     def transaction():
         yield
@@ -150,9 +150,9 @@ MANUAL = edit(block("docs/keys.md", "HeldError"), "lease.sleep(10)", "work.step(
 
 ROWS = [
     row(Command, "manual", {"app.py": "import work\n" + MANUAL}),
-    row(Command, "python-key", python("bank.pay")),
+    row(Command, "python-key", python("database.mark_paid")),
     row(Command, "python-try", python("blocking=False")),
-    row(Command, "python-keys", python("bank.transfer"), lock="accounts"),
+    row(Command, "python-keys", python("database.transfer"), lock="accounts"),
     row(Once, "python-once", python("client.once")),
     row(Command, "node-key", node("markPaid")),
     row(Command, "node-try", node("ifAvailable")),

@@ -1,4 +1,4 @@
-"""The samples that hold a key in a request handler: Django, Express, FastAPI, gevent, and Go's first example."""
+"""The samples that hold a key in a request handler, and Go's first example."""
 
 import concurrent.futures
 import dataclasses
@@ -30,7 +30,7 @@ class Handler(Server):
 
 
 @dataclasses.dataclass(kw_only=True, eq=False)
-class Django(Handler):
+class Payments(Handler):
     """Each payment reads and increments a row in PostgreSQL, whose commits are slow. No increment may be lost."""
 
     def prepare(self, trial: Trial) -> None:
@@ -48,12 +48,23 @@ class Django(Handler):
     def judge(self, trial: Trial) -> None:
         super().judge(trial)
         with self._connect(trial) as database:
-            [(payments,)] = database.execute("SELECT payments FROM account")
+            [(payments,)] = database.execute("SELECT paid_cents FROM orders")
         assert payments == sum(trial.results), f"lost work: {sum(trial.results)} payments succeeded, {payments} remain"
-        assert "non_atomic_requests" not in trial.log(), "the client warns of the recipe"
 
     def _connect(self, trial: Trial) -> psycopg.Connection[tuple[int]]:
         return psycopg.connect(host="127.0.0.1", port=trial.environment["PGPORT"], user="app", dbname="postgres")
+
+
+@dataclasses.dataclass(kw_only=True, eq=False)
+class Django(Payments):
+    """Other views acquire the key inside the transaction of ATOMIC_REQUESTS. Only a read-only one may do that."""
+
+    def contention(self, trial: Trial) -> None:
+        super().contention(trial)
+        assert "non_atomic_requests" not in trial.log(), "the client refuses the recipe"
+        url = f"http://127.0.0.1:{self.server(trial, 0).port}"
+        assert [trial.request(f"{url}/{mode}") for mode in ("read-only", "writable")] == [200, 500]
+        assert "non_atomic_requests(using='default')" in trial.log()
 
 
 def start_postgres(trial: Trial) -> int:
@@ -94,9 +105,9 @@ class Deadlines(Handler):
 
 
 SCHEMA = """
-CREATE TABLE account AS SELECT 0 AS payments;
+CREATE TABLE orders AS SELECT 7 AS number, 0 AS paid_cents;
 CREATE FUNCTION delay() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN PERFORM pg_sleep(0.1); RETURN NULL; END';
-CREATE CONSTRAINT TRIGGER slow_commit AFTER UPDATE ON account INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION delay();
+CREATE CONSTRAINT TRIGGER slow_commit AFTER UPDATE ON orders INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION delay();
 """
 
 DJANGO_PROJECT = """
@@ -104,6 +115,7 @@ import views, work
 from django.conf import settings
 from django.core.wsgi import get_wsgi_application
 from django.db import connection
+from django.http import HttpResponse
 from django.urls import path
 
 database = {"ENGINE": "django.db.backends.postgresql", "HOST": "127.0.0.1", "USER": "app", "NAME": "postgres"}
@@ -113,11 +125,27 @@ application = get_wsgi_application()
 
 def charge(order, token):
     with connection.cursor() as cursor:
-        [(payments,)] = cursor.execute("SELECT payments FROM account")
-        cursor.execute("UPDATE account SET payments = %s", [payments + 1])
+        [(payments,)] = cursor.execute("SELECT paid_cents FROM orders")
+        cursor.execute("UPDATE orders SET paid_cents = %s", [payments + 1])
     work.charge(order, token)
 
 views.charge = charge
+
+def inside_transaction(request, mode):
+    if mode == "read-only":
+        connection.cursor().execute("SET TRANSACTION READ ONLY")
+    with views.client.key("orders", 7, wait=5):
+        return HttpResponse()
+
+urlpatterns.append(path("<mode>", inside_transaction))
+"""
+
+# The step is the start of the commit.
+SQLALCHEMY_PROJECT = """
+import sqlalchemy, work
+from orders import app, sessions
+
+sqlalchemy.event.listen(sessions, "before_commit", lambda session: work.step("commit"))
 """
 
 GEVENT = """
@@ -217,6 +245,15 @@ ROWS = [
         ready_log="initialized.*initialized",
         command="gunicorn --no-control-socket --workers=2 --worker-class=gevent --preload --bind=127.0.0.1:$PORT web",
         path="/",
+        locks={"orders": MUTEX},
+        finishes_step=True,
+    ),
+    Payments(
+        name="sqlalchemy",
+        files={"orders.py": source("examples/recipes/orders.py"), "main.py": SQLALCHEMY_PROJECT},
+        environment={"DATABASE_URL": "postgresql+psycopg://app@127.0.0.1/postgres"},
+        command="uvicorn --port=$PORT main:app",
+        path="/orders/7/payment?cents=1",
         locks={"orders": MUTEX},
         finishes_step=True,
     ),

@@ -39,13 +39,23 @@ class Client:
 
     @lock_context_manager
     def key(
-        self, lock: str, key: Key, *, wait: Duration = 0, keep_for: Duration | None = None, blocking: bool = True
+        self,
+        lock: str,
+        key: Key,
+        *,
+        wait: Duration = 0,
+        keep_for: Duration | None = None,
+        blocking: bool = True,
+        guards_rows: bool = True,
     ) -> Iterator[Lease]:
         """Holds a key of a lock of mode Mutex for a ``with`` block, or raises ``HeldError`` or ``UnavailableError``.
 
-        It waits for up to ``wait`` seconds while another caller holds the key. With 0, it only waits until that holder
+        It waits for up to ``wait`` seconds while a live caller holds the key. With 0, it only waits until that holder
         proves to be alive, which takes at most a third of its lease, and takes the key if the holder releases it
         meanwhile or has crashed. To skip a job that another process has already run, use ``once`` instead.
+
+        If the holder's renewal is overdue when the wait ends, the call takes over its key. That takes up to one more
+        lease plus the lock's ``lockDelay``.
 
         With ``blocking=False``, which cannot be combined with ``wait``, it raises ``HeldError`` immediately if another
         caller holds the key, instead of waiting for its release. A crashed holder counts as holding the key until its
@@ -56,26 +66,30 @@ class Client:
         block has succeeded. The time counts from the release, so see ``once`` before you use it for a scheduled job.
 
         Begin and commit transactions inside the block. A transaction that began earlier commits after the key is
-        released. The client logs one warning if it releases a key inside a Django ``atomic`` block.
+        released, so inside a writable Django ``atomic`` block this raises ``HoldfastError`` before it acquires, unless
+        the lock has several holders. Pass ``guards_rows=False`` if the key guards no rows of that transaction.
         """
         name = key_name(key)
-        call = KeyCall(self._sidecar, lock, name, wait, keep_for, blocking)
+        call = KeyCall(self._sidecar, lock, name, wait, keep_for, blocking, guards_rows)
         with call, _hold_term(run_blocking(call.acquire())) as term:
             yield lease_of(term, lock, name)
 
     @lock_context_manager
-    def keys[K: Key](self, lock: str, keys: Iterable[K], *, wait: Duration = 0) -> Iterator[dict[K, Lease]]:
+    def keys[K: Key](
+        self, lock: str, keys: Iterable[K], *, wait: Duration = 0, guards_rows: bool = True
+    ) -> Iterator[dict[K, Lease]]:
         """Like ``key``, but acquires 1 to 16 keys, either all of them or none.
 
-        Such calls never deadlock, whatever the order of their keys. To take over keys from a crashed holder, set
-        ``wait`` to more than the lease duration.
+        Such calls never deadlock, whatever the order of their keys.
         """
         names = _key_names(keys)
-        call = KeyCall(self._sidecar, lock, [*names.values()], wait)
+        call = KeyCall(self._sidecar, lock, [*names.values()], wait, guards_rows=guards_rows)
         with call, _hold_term(run_blocking(call.acquire())) as term:
             yield {key: lease_of(term, lock, name) for key, name in names.items()}
 
-    def once(self, lock: str, key: Key, work: Callable[[Lease], object], *, keep_for: Duration) -> bool:
+    def once(
+        self, lock: str, key: Key, work: Callable[[Lease], object], *, keep_for: Duration, guards_rows: bool = True
+    ) -> bool:
         """Runs work once, even if many processes call this for the same key, and returns whether this call ran it.
 
         It returns when the work has completed in any process. If the process that runs it crashes or fails, one of the
@@ -100,7 +114,7 @@ class Client:
         If the work must never run twice, record its completion in the same transaction as its results.
         """
         work, name = require_synchronous_function(work), key_name(key)
-        with KeyCall(self._sidecar, lock, name, 0, keep_for) as call:
+        with KeyCall(self._sidecar, lock, name, 0, keep_for, guards_rows=guards_rows) as call:
             if term := run_blocking(call.acquire_unless_work_already_done()):
                 with _hold_term(term):
                     work(lease_of(term, lock, name))
@@ -161,9 +175,12 @@ class Client:
             run_blocking(ShardRunner(worker, run_round).run())
 
     def close(self) -> None:
-        """Interrupts all waiting calls and tells all running work to stop, with ``ClosedError``.
+        """Ends leaders, shards, waiting calls and later calls with ``ClosedError``.
 
-        Calling it is optional. It never blocks, so it is safe to call from a signal handler.
+        Work that holds a key is not told to stop. Its lease is still renewed, and it can still acquire other keys.
+
+        Calling this is optional. It never blocks, so it is safe to call from a signal handler. Wait for your threads
+        before the process exits.
         """
         self._sidecar.is_closed = True
         for stop in self._sidecar.close_callbacks.copy():
@@ -184,28 +201,47 @@ class AsyncClient:
 
     @asynccontextmanager
     async def key(
-        self, lock: str, key: Key, *, wait: Duration = 0, keep_for: Duration | None = None, blocking: bool = True
+        self,
+        lock: str,
+        key: Key,
+        *,
+        wait: Duration = 0,
+        keep_for: Duration | None = None,
+        blocking: bool = True,
+        guards_rows: bool = True,
     ) -> AsyncIterator[Lease]:
         """Holds a key, as ``Client.key`` does."""
         name = key_name(key)
         async with _hold_term_async(
-            await KeyCall(self._sidecar, lock, name, wait, keep_for, blocking).acquire()
+            await KeyCall(self._sidecar, lock, name, wait, keep_for, blocking, guards_rows).acquire()
         ) as term:
             yield lease_of(term, lock, name)
 
     @asynccontextmanager
-    async def keys[K: Key](self, lock: str, keys: Iterable[K], *, wait: Duration = 0) -> AsyncIterator[dict[K, Lease]]:
+    async def keys[K: Key](
+        self, lock: str, keys: Iterable[K], *, wait: Duration = 0, guards_rows: bool = True
+    ) -> AsyncIterator[dict[K, Lease]]:
         """Holds several keys, as ``Client.keys`` does."""
         names = _key_names(keys)
-        async with _hold_term_async(await KeyCall(self._sidecar, lock, [*names.values()], wait).acquire()) as term:
+        async with _hold_term_async(
+            await KeyCall(self._sidecar, lock, [*names.values()], wait, guards_rows=guards_rows).acquire()
+        ) as term:
             yield {key: lease_of(term, lock, name) for key, name in names.items()}
 
     async def once(
-        self, lock: str, key: Key, work: Callable[[Lease], Awaitable[object]], *, keep_for: Duration
+        self,
+        lock: str,
+        key: Key,
+        work: Callable[[Lease], Awaitable[object]],
+        *,
+        keep_for: Duration,
+        guards_rows: bool = True,
     ) -> bool:
         """Runs work once for all callers of a key, as ``Client.once`` does."""
         name = key_name(key)
-        if term := await KeyCall(self._sidecar, lock, name, 0, keep_for).acquire_unless_work_already_done():
+        if term := await KeyCall(
+            self._sidecar, lock, name, 0, keep_for, guards_rows=guards_rows
+        ).acquire_unless_work_already_done():
             async with _hold_term_async(term):
                 await work(lease_of(term, lock, name))
         return term is not None

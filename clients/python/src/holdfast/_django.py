@@ -1,46 +1,48 @@
-"""Warns if a key is released before the enclosing Django transaction commits.
+"""Finds open Django transactions, which would commit only after a key that is acquired now has been released.
 
-This uses only documented Django functions, and only if the application has imported them. It sends no query and opens
-no connection. Django transactions belong to a thread and never to an event loop, so only ``Client`` checks.
+It acts only if the application has imported Django, and opens no connection. Django's connections belong to one thread,
+so the transactions of other threads are not visible.
 """
 
-import contextlib
 import sys
-import threading
-from types import ModuleType
-
-from ._sidecar import log
-
-_warn_once_lock = threading.Lock()  # Acquired by the thread that logs the warning, and never released.
 
 
-def warn_of_open_transaction(key: str) -> None:
-    """Logs a warning, once per process, if this thread is in an ``atomic`` block of any database."""
-    conf, transaction = sys.modules.get("django.conf"), sys.modules.get("django.db.transaction")
-    if not conf or not transaction or _warn_once_lock.locked():
-        return
-    with contextlib.suppress(Exception):  # A diagnostic must not fail work that has succeeded.
-        for alias in conf.settings.DATABASES if conf.settings.configured else ():
-            if _is_in_transaction(transaction, alias) and _warn_once_lock.acquire(blocking=False):
-                log.warning(
-                    "%s was released before the transaction of the Django database %r was committed, so the next holder"
-                    " can read stale rows and overwrite this update; begin transaction.atomic() inside the key's block,"
-                    " and with ATOMIC_REQUESTS decorate the view with transaction.non_atomic_requests",
-                    key,
-                    alias,
-                )
+def databases_in_atomic_block() -> list[str]:
+    """Returns the aliases of the databases with an open ``atomic`` block. It sends no query.
+
+    The blocks with which ``TestCase`` and pytest-django wrap a test do not count.
+    """
+    # Look up the attributes too, because another thread may still be importing the modules.
+    settings = getattr(sys.modules.get("django.conf"), "settings", None)
+    connections = getattr(sys.modules.get("django.db"), "connections", None)
+    if settings is None or connections is None or not settings.configured:
+        return []
+    opened = connections.all(initialized_only=True)
+    return [each.alias for each in opened if each.in_atomic_block and not _is_test_transaction(each.alias)]
 
 
-def _is_in_transaction(transaction: ModuleType, alias: str) -> bool:
-    """Returns whether an ``atomic`` block is open, other than those with which Django's ``TestCase`` wraps a test."""
-    try:
-        transaction.get_rollback(using=alias)  # Unlike get_autocommit, it never connects.
-    except Exception:  # No atomic block is open, or the database's backend cannot be loaded.
-        return False
+def _is_test_transaction(alias: str) -> bool:
+    transaction = sys.modules["django.db.transaction"]
     try:
         # A durable block raises RuntimeError inside any atomic block except a TestCase's. With savepoint=False it runs
         # no SQL.
         with transaction.atomic(using=alias, savepoint=False, durable=True):
-            return False
+            return True
     except RuntimeError:
+        return False
+
+
+def is_writable(alias: str) -> bool:
+    """Returns whether a database's open transaction can write. Only PostgreSQL reports that one is read-only."""
+    db = sys.modules["django.db"]
+    connection = db.connections[alias]
+    if connection.get_rollback():
+        return False
+    if connection.vendor != "postgresql":
         return True
+    try:
+        with connection.cursor() as cursor:
+            cursor.execute("SHOW transaction_read_only")
+            return bool(cursor.fetchone()[0] == "off")
+    except db.Error:  # The transaction has failed, or its connection is closed.
+        return False

@@ -20,11 +20,10 @@ class UnavailableError(HoldfastError):
 class NestedError(HoldfastError):
     """The caller is already running work under the same key, Leader lock or Shards lock. Locks are not reentrant.
 
-    Held keys are tracked in a context variable. A task inherits the context of the block that starts it, so it also
-    counts as holding that block's keys. If the block does not await the task, the task can safely wait for the same
-    key. To allow that, start it with ``context=contextvars.Context()``.
+    For a key, the caller is the thread or the task of the block that holds it, or a step of its ``Lease.to_thread``.
+    Other threads and tasks wait for the key, even if that block has started them.
     """
 
 
 class ClosedError(HoldfastError):
-    """The client was closed, which interrupts waiting calls and tells running work to stop."""
+    """The client was closed, which interrupts waiting calls and tells leaders and shards to stop."""

@@ -1,13 +1,13 @@
 import contextlib
 import math
 import os
-from contextvars import ContextVar
 from typing import Literal, Self
 from urllib.parse import quote
 
 from ._clock import Duration, now, to_seconds
-from ._django import warn_of_open_transaction
+from ._django import databases_in_atomic_block, is_writable
 from ._errors import HeldError, HoldfastError, NestedError, UnavailableError
+from ._holds import is_certainly_nested, is_held_by_process, is_inside_any_hold, record_hold
 from ._queue import FailedOutcome, KeyQueue, Waiter, limiter_for, overload_error
 from ._sidecar import PING_TIMEOUT, REQUEST_TIMEOUT, RETRY_DELAY, Json, Request, Response, Sidecar, lock_path
 from ._term import Term
@@ -15,17 +15,16 @@ from ._term import Term
 _MAX_KEY_WAIT_PER_REQUEST = 300  # The longest wait that the sidecar accepts in one request, in seconds.
 _MAX_KEEP_FOR = 24 * 3600
 _MAX_EXPIRED_GRANTS_PER_CALL = 3  # A call fails after this many leases that had expired when their response arrived.
-_MAX_KEYS_PER_CALL = 16  # The sidecar rejects a call with more keys.
+_MAX_KEYS_PER_CALL = 16  # The sidecar has the same limit.
 _MAX_CONCURRENT_CALLS_PER_KEY = 4
 _MAX_CONCURRENT_MULTI_KEY_CALLS_PER_KEY = 32
 # With more calls in flight than this, a new call first sends a request that does not wait (a probe). This is also the
 # limit on concurrent probes.
 _MAX_CALLS_IN_FLIGHT_WITHOUT_PROBE = 64
+_NESTING_HINT = (
+    "; this process holds the key, so if the call is nested in the work that holds it, pass that work's lease instead"
+)
 _QueueKind = Literal["timed_wait", "watch_holder", "multi_key", "final_attempt", "probe"]
-
-# The keys that the enclosing ``with`` blocks hold, with their terms. They show whether a nested call asks for a key
-# that its caller holds.
-_held_keys: ContextVar[tuple[tuple[str, Term], ...]] = ContextVar("holdfast", default=())
 
 
 class KeyCall:
@@ -39,6 +38,7 @@ class KeyCall:
         wait: Duration,
         keep_for: Duration | None = None,
         blocking: bool = True,
+        guards_rows: bool = True,
     ) -> None:
         self._wait = to_seconds("wait", wait)
         if not self._wait >= 0:
@@ -49,24 +49,27 @@ class KeyCall:
         self._keep_for = None if keep_for is None else to_seconds("keep_for", keep_for)
         if self._keep_for is not None and not 1 <= self._keep_for <= _MAX_KEEP_FOR:
             raise HoldfastError(f"keep_for is {keep_for!r}; use one second to 24 hours")
+        if not isinstance(guards_rows, bool):
+            raise HoldfastError(f"guards_rows is {guards_rows!r}; use True or False")
+        self._guards_rows = guards_rows
         self._sidecar = sidecar
         self._lock = lock
         self._last_response = Response(0, {}, 0)
-        self._path = lock_path(lock) + "/acquire"
-        self._body_without_wait: Json = {"keys": [*dict.fromkeys(names)]}
-        if isinstance(names, str):
-            self._path, self._body_without_wait, names = (
-                f"{lock_path(lock)}/keys/{quote(names, safe='')}/acquire",
-                {},
-                [names],
-            )
-        self._name = f"{lock}/{', '.join(names)}"
+        is_single = isinstance(names, str)
+        names = [names] if isinstance(names, str) else [*dict.fromkeys(names)]
+        if not 1 <= len(names) <= _MAX_KEYS_PER_CALL:
+            raise HoldfastError(f"the call names {len(names)} keys of {lock!r}; use 1 to {_MAX_KEYS_PER_CALL} keys")
+        self._first_key_path = f"{lock_path(lock)}/keys/{quote(names[0], safe='')}"
+        self._path = (self._first_key_path if is_single else lock_path(lock)) + "/acquire"
+        self._body_without_wait: Json = {} if is_single else {"keys": names}
+        self._name = f"{'keys' if len(names) > 1 else 'key'} {', '.join(map(repr, names))} of {lock}"
         self._qualified_key_ids = [f"{lock}/{name} at {sidecar.url}" for name in names]
         self._unanswered_request_body: Json | None = None  # The body of a sent request that has no response yet.
         self._term: Term | None = None
         self._limiter = limiter_for(sidecar)
-        self._waiter = Waiter(sidecar, min(len(set(names)), _MAX_KEYS_PER_CALL))
+        self._waiter = Waiter(sidecar, len(names))
         self._started_at = 0.0
+        self._first_request_at: float | None = None
         self._holds_other_key = False  # The call comes from a block that holds another key.
         self._is_non_waiting_request = False  # The request does not wait for a held key, and is not retried.
         # True for a blocking single-key call with wait=0. If the key is held, such a call waits only to see whether the
@@ -84,19 +87,43 @@ class KeyCall:
         if self._term and not self._term.is_released:
             self._term.finish_blocking(has_failed=True)
         self._limiter.free_keys(self._waiter)
-        if self._term:
-            warn_of_open_transaction(self._name)
 
     async def acquire(self) -> Term:
-        outer = [(key, term) for key, term in _held_keys.get() if term.is_held()]
-        for key, _ in outer:
-            if key in self._qualified_key_ids:
-                raise NestedError(
-                    f"the caller holds {key}; pass its lease to the inner work, or, if the block does not wait for this"
-                    " call, give it a wait and start it in an empty context: asyncio.create_task(...,"
-                    " context=contextvars.Context()), or contextvars.Context().run(...) in a thread"
-                )
-        self._started_at, self._holds_other_key = now(), bool(outer)
+        try:
+            self._started_at, self._holds_other_key = now(), is_inside_any_hold()
+            if self._holds_other_key and is_certainly_nested(self._qualified_key_ids):
+                raise NestedError("the caller already holds the key; pass its lease to the inner work")
+            if self._guards_rows and (aliases := databases_in_atomic_block()):
+                await self._refuse_if_commit_follows_release(aliases)
+            return await self._acquire_and_start_renewals()
+        except HoldfastError as error:
+            is_self_held = isinstance(error, HeldError) and is_held_by_process(self._qualified_key_ids)
+            error.args = (f"{self._name}: {error}{_NESTING_HINT if is_self_held else ''}",)
+            raise
+
+    async def _refuse_if_commit_follows_release(self, aliases: list[str]) -> None:
+        """Raises if one of these databases' open transactions can write, unless the lock is a semaphore."""
+        if not await self._has_several_holders() and (alias := next(filter(is_writable, aliases), None)):
+            raise HoldfastError(
+                f"a transaction of the Django database {alias!r} is open, and would commit after the key's release, so"
+                " the next holder could overwrite its update; begin it inside the key, as in `with client.key(...),"
+                f" transaction.atomic(using={alias!r}):`, and with ATOMIC_REQUESTS decorate the view with"
+                f" `@transaction.non_atomic_requests(using={alias!r})`; if the key guards no rows of that transaction,"
+                " pass guards_rows=False"
+            )
+
+    async def _has_several_holders(self) -> bool:
+        """Reads the state of a key, which lists slots only for such a lock. The state of the lock does not show it."""
+        while True:
+            self._waiter.require_open()
+            response = await self._send(Request("GET", self._first_key_path))
+            if response.status == 200:
+                return "slots" in response.body
+            if not response.is_retryable() or now() >= self._retry_deadline():
+                raise response.error()
+            await self._sidecar.sleep(self._limiter.retry_delay())
+
+    async def _acquire_and_start_renewals(self) -> Term:
         try:
             term = self._term = await (self._acquire_through_queues() if self._blocking else self._reserve_and_send())
             term.cleanups.append(lambda: self._limiter.free_keys(self._waiter))
@@ -107,6 +134,7 @@ class KeyCall:
             raise
         renewal = Request("POST", f"/v1/leases/{term.grant['leaseId']}/renew")
         try:
+            record_hold(self._qualified_key_ids, term)
             term.cleanups.append(
                 self._sidecar.runtime.start_after(term.renewal_interval(), lambda: term.renew_until_lost(renewal))
             )
@@ -115,10 +143,6 @@ class KeyCall:
             raise
         if self._keep_for:
             term.keep_for_release_request = _release_request(term.grant, f"?keepFor={round(self._keep_for * 1000)}ms")
-        # Record the held keys, so that a nested call for one of them raises NestedError. If the lock allows several
-        # holders (its grants have a "slot"), a nested call for the same key is legal. Then record "", which matches no
-        # key, but still shows nested calls that their caller holds one.
-        _held_keys.set((*outer, *((key, term) for key in ([""] if "slot" in term.grant else self._qualified_key_ids))))
         return term
 
     async def acquire_unless_work_already_done(self) -> Term | None:
@@ -137,8 +161,8 @@ class KeyCall:
         if "slot" in term.grant:
             await term.release()
             raise HoldfastError(
-                f"once needs a lock with holders: 1, but {self._lock} allows several holders, so the work could run in"
-                " several pods; give the work a separate lock"
+                f"{self._name}: once needs a lock with holders: 1, but {self._lock} allows several holders, so the work"
+                " could run in several pods; give the work a separate lock"
             )
         return term
 
@@ -164,7 +188,7 @@ class KeyCall:
     async def _wait_in_queues_and_send(self) -> Term | None:
         """Takes a permit from the queue of each key, and then sends the call. Returns None if the wait ends first."""
         if "keys" in self._body_without_wait:  # The keys are sorted, so multi-key calls cannot deadlock on permits.
-            key_ids = sorted(set(self._qualified_key_ids))
+            key_ids = sorted(self._qualified_key_ids)
             queues = [self._key_queue("multi_key", key, 1, _MAX_CONCURRENT_MULTI_KEY_CALLS_PER_KEY) for key in key_ids]
         else:
             kind: _QueueKind = "watch_holder" if self._watches_holder else "timed_wait"
@@ -194,16 +218,19 @@ class KeyCall:
     async def _try_once_after_queue_timeout(self, final_queue: KeyQueue) -> Term:
         """Sends one non-waiting request for a call whose wait ran out in a local queue, or reuses a recent refusal.
 
-        The call cannot simply fail, because only the sidecar knows whether the key is held.
+        The call cannot simply fail, because only the sidecar knows whether the key is held. It has no deadline here,
+        because the requests ahead of it stay open while the sidecar takes over from an overdue holder. If the sidecar
+        is unavailable instead, those requests fail, and this call shares their failure.
         """
         ended_at, self._is_non_waiting_request = now(), True
         try:
-            if not await final_queue.acquire_permit(self._waiter, max(self._retry_deadline(), ended_at + 1)):
-                raise overload_error()
-            refusal = final_queue.last_refusal
+            await final_queue.acquire_permit(self._waiter, math.inf)
+            refusal, failure = final_queue.last_refusal, final_queue.last_failure
             if refusal and refusal.response.sent_at >= max(self._started_at, ended_at - RETRY_DELAY):
                 self._last_response = refusal.response
                 raise HeldError(refusal.detail)
+            if failure and failure.ended_at >= max(self._retry_deadline(), ended_at):
+                raise UnavailableError(failure.detail)
             return await self._reserve_and_send(final_queue)
         finally:
             final_queue.leave(self._waiter)
@@ -253,8 +280,12 @@ class KeyCall:
             self._is_non_waiting_request,
         )
         try:
-            if not await queue.acquire_permit(self._waiter, max(self._retry_deadline(), now() + 1)):
-                raise overload_error()
+            deadline, has_permit = max(self._retry_deadline(), now() + 1), False
+            while not has_permit:
+                has_permit = await queue.acquire_permit(self._waiter, max(deadline, now() + 1))
+                # If no request has failed, the probes ahead are taking over from overdue holders, so keep waiting.
+                if now() >= deadline and self._limiter.last_failure_at >= self._started_at:
+                    raise overload_error()
             self._is_non_waiting_request = True
             return await self._acquire_with_retries()
         except HeldError:
@@ -269,12 +300,10 @@ class KeyCall:
         """Sends acquire requests until the keys are granted, the wait is over, or the retry deadline passes."""
         expired_grants = 0
         while expired_grants < _MAX_EXPIRED_GRANTS_PER_CALL:
-            self._sidecar.require_open()
+            self._waiter.require_open()
             earlier = self._unanswered_request_body
             if earlier and not self._blocking:
-                response = await self._sidecar.send(
-                    Request("POST", self._path, earlier), PING_TIMEOUT, is_long_running=True
-                )
+                response = await self._send_acquire_request(earlier)
             else:
                 response = await (
                     self._fetch_lease_after_lost_response(earlier) if earlier else self._send_new_request()
@@ -282,9 +311,11 @@ class KeyCall:
             self._last_response, elapsed = response, now() - self._started_at
             if response.status:
                 self._unanswered_request_body = None
+            if response.is_retryable():
+                self._limiter.last_failure_at = now()
             if "leaseId" in response.body:
                 term = Term(self._sidecar, self._name, response.body, response.sent_at, _release_request(response.body))
-                if not term.stop_error():
+                if not term.stop_error() and not self._waiter.is_closed():
                     return term
                 await term.release()
                 expired_grants += 1
@@ -317,9 +348,20 @@ class KeyCall:
             wait = {"wait": f"{math.ceil(left * 1000)}ms"}
         self._body_without_wait["requestId"] = os.urandom(16).hex()
         self._unanswered_request_body = self._body_without_wait | wait
+        return await self._send_acquire_request(self._unanswered_request_body, left)
+
+    async def _send_acquire_request(self, body: Json, wait: float = 0) -> Response:
         # Send this process's PID. If the process freezes, the sidecar can then drop its waiting requests.
-        request = Request("POST", self._path, self._unanswered_request_body, f"Holdfast-Pid: {os.getpid()}\r\n")
-        return await self._sidecar.send(request, left + PING_TIMEOUT, is_long_running=True)
+        headers = f"Holdfast-Pid: {os.getpid()}\r\n"
+        if self._first_request_at is None:
+            self._first_request_at = now()
+        else:  # The sidecar gives this request the first one's place in its queue.
+            headers += f"Holdfast-Waited-Ms: {int((now() - self._first_request_at) * 1000)}\r\n"
+        return await self._send(Request("POST", self._path, body, headers), wait)
+
+    async def _send(self, request: Request, wait: float = 0) -> Response:
+        """Waits for the response for as long as the sidecar is alive. A takeover can last long beyond ``wait``."""
+        return await self._sidecar.send(request, wait + PING_TIMEOUT, check=self._waiter.require_open)
 
     async def _fetch_lease_after_lost_response(self, original: Json) -> Response:
         """Fetches the lease of a request whose response was lost, without waiting again.
@@ -327,12 +369,8 @@ class KeyCall:
         It first resends the request ID without a wait. If the sidecar rejects that as a duplicate, it resends the
         original request, which the sidecar then answers immediately.
         """
-        response = await self._sidecar.send(
-            Request("POST", self._path, self._body_without_wait), PING_TIMEOUT, is_long_running=True
-        )
-        if _is_duplicate_request(response):
-            return await self._sidecar.send(Request("POST", self._path, original), PING_TIMEOUT, is_long_running=True)
-        return response
+        response = await self._send_acquire_request(self._body_without_wait)
+        return await self._send_acquire_request(original) if _is_duplicate_request(response) else response
 
     async def _cancel_request(self) -> None:
         """Cancels a request in the sidecar, and releases its lease if it has one."""

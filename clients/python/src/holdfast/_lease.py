@@ -29,8 +29,9 @@ class Lease:
     def valid_for(self) -> float:
         """Returns the remaining validity: the number of seconds during which no other process can hold the lock.
 
-        It can be positive even after the work was told to stop. The validity may end early if this process exits or its
-        pod terminates.
+        It is always shorter than the lease duration, however healthy the holder is, so it is no timeout for ordinary
+        calls. It can be positive even after the work was told to stop. The validity may end early if this process
+        exits or its pod terminates.
         """
         self._term.thread_tracker.record_that_thread_read_validity()
         return self._term.validity.remaining()

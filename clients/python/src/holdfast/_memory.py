@@ -24,7 +24,6 @@ _MAX_ACQUIRE_WAIT_SECONDS = 3
 _WORKER_TIMEOUT_SECONDS = {"Leader": 1, "Shards": _LEASE_SECONDS}
 _MAX_KEYS_PER_REQUEST = 16
 _POLL_AFTER_FIELD: Json = {"pollAfterMs": 20}
-_GONE_RESPONSE = 410, {"detail": "the test has taken the lease away, or it has ended"}
 
 # Fencing tokens are seeded from the clock, so that they exceed any that earlier test runs stored in a database.
 _fencing_tokens = itertools.count(time.time_ns() // 1000)
@@ -58,7 +57,8 @@ class LockStore:
         self._keep_for_end_by_key: dict[tuple[str, str], float] = {}
         # The time of each worker's last poll, by lock and worker ID, in the order in which the workers arrived.
         self._poll_times_by_lock: dict[str, dict[str, float]] = {}
-        self._ended_request_ids: set[str] = set()  # IDs of requests that may no longer acquire or renew a key.
+        # Why each request has ended, by its ID. Such a request may no longer acquire or renew a key.
+        self._ending_by_request_id: dict[str, str] = {}
 
     def declare_shards(self, lock: str, shards: int) -> None:
         with self._mutex:
@@ -71,19 +71,19 @@ class LockStore:
             if (self._modes.setdefault(lock, "Mutex" if key else "Leader") == "Mutex") != bool(key):
                 raise HoldfastError(f"{lock} has mode {self._modes[lock]}; name a key only for mode Mutex")
             for name in map(str, range(self._shard_counts[lock])) if lock in self._shard_counts else [key]:
-                self._evict((lock, name))
+                self._evict((lock, name), "lost")
                 self._holders[lock, name] = _Holder("", None, next(_fencing_tokens), math.inf)
 
     def revoke(self, lock: str, key: str) -> None:
         with self._mutex:
             for entry in [*self._holders, *self._keep_for_end_by_key]:
                 if entry[0] == lock and key in ("", entry[1]):
-                    self._evict(entry)
+                    self._evict(entry, "revoked")
 
-    def _evict(self, entry: tuple[str, str]) -> None:
+    def _evict(self, entry: tuple[str, str], ending: str) -> None:
         self._keep_for_end_by_key.pop(entry, None)
         if holder := self._holders.pop(entry, None):
-            self._ended_request_ids.add(holder.id)  # Losing one key ends the whole multi-key lease.
+            self._ending_by_request_id[holder.id] = ending  # Losing one key ends the whole multi-key lease.
 
     def hand_over(self, lock: str, pod: object = None, worker: str = "") -> None:
         with self._mutex:
@@ -99,6 +99,8 @@ class LockStore:
             match [method, *map(unquote, url.path.split("/")[2:])]:
                 case ["POST", "locks", lock, "keys", key, "acquire"]:
                     return self._acquire(pod, lock, [key], body)
+                case ["GET", "locks", lock, "keys", key]:
+                    return 200, {"held": (lock, key) in self._holders}
                 case ["POST", "locks", lock, "acquire"]:
                     return self._acquire(pod, lock, body["keys"], body)
                 case ["POST", "leases", lease, "renew"]:
@@ -126,7 +128,7 @@ class LockStore:
         if not 1 <= len(keys) <= _MAX_KEYS_PER_REQUEST:
             return 400, {"detail": f"the request names {len(keys)} keys; allowed: 1 to {_MAX_KEYS_PER_REQUEST}"}
         lease, started_at = body["requestId"], now()
-        while lease not in self._ended_request_ids and not self._entries_held_by(lease):
+        while lease not in self._ending_by_request_id and not self._entries_held_by(lease):
             holders = [self._holders[lock, key] for key in keys if (lock, key) in self._holders]
             kept = max(0, *(self._keep_for_end_by_key.get((lock, key), 0) - now() for key in keys))
             waits_for_vanished = body.get("waitFor") == "vanished" and holders and holders[0].id
@@ -137,12 +139,12 @@ class LockStore:
                 if waits_for_vanished
                 else min(_parse_seconds(body.get("wait", "0")), _MAX_ACQUIRE_WAIT_SECONDS)
             ):
-                self._ended_request_ids.add(lease)
+                self._ending_by_request_id[lease] = "abandoned"
                 return 409, {"detail": "another caller holds the key", "holder": None, "keptForMs": kept * 1000}
             else:
                 self._mutex.wait(0.005)
                 self._remove_expired_holders()
-        if lease in self._ended_request_ids:
+        if lease in self._ending_by_request_id:
             return 409, {"detail": "this request has ended"}
         return 200, self._renew(lease)[1] | {"waitedMs": int((now() - started_at) * 1000)}
 
@@ -151,20 +153,24 @@ class LockStore:
 
     def _renew(self, lease: str) -> Response:
         entries = self._entries_held_by(lease)
-        if not entries or lease in self._ended_request_ids:
-            return _GONE_RESPONSE
+        if not entries or lease in self._ending_by_request_id:
+            return self._gone(lease)
         grants = {key: self._holders[lock, key].renew() for lock, key in entries}
         tokens = {key: grant["fencingToken"] for key, grant in grants.items()}
         grant = grants[entries[0][1]] | _POLL_AFTER_FIELD | {"leaseId": lease, "fencingTokens": tokens}
         return 200, grant | ({"fencingToken": 0} if len(entries) > 1 else {})
 
+    def _gone(self, lease: str) -> Response:
+        reason = self._ending_by_request_id.get(lease, "expired")
+        return 410, {"detail": "the test has taken the lease away, or it has ended", "reason": reason}
+
     def _release(self, lease: str, keep_for: float) -> Response:
-        self._ended_request_ids.add(lease)
+        self._ending_by_request_id.setdefault(lease, "released")
         entries = self._entries_held_by(lease)
         for entry in entries:
             del self._holders[entry]
             self._keep_for_end_by_key[entry] = now() + keep_for
-        return (200, {}) if entries else _GONE_RESPONSE
+        return (200, {}) if entries else self._gone(lease)
 
     def _poll(self, pod: object, lock: str, worker: str, wants_more: bool) -> Response:
         """Handles a worker's poll. The worker only gets a new shard or the leadership if ``wants_more`` is true.

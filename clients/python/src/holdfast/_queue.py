@@ -13,6 +13,7 @@ refuses.
 
 import asyncio
 import contextlib
+import math
 import random
 from collections import OrderedDict
 from collections.abc import Callable, Hashable
@@ -23,6 +24,7 @@ from weakref import WeakKeyDictionary, WeakValueDictionary
 from ._clock import now
 from ._errors import UnavailableError
 from ._fork import after_fork
+from ._holds import is_inside_any_hold
 from ._runtime import AsyncioRuntime, sleep_or_wake
 from ._sidecar import REQUEST_TIMEOUT, RETRY_DELAY, Response, Sidecar
 
@@ -59,6 +61,14 @@ class Waiter:
         self._event = sidecar.runtime.new_event()
         self._is_waiting = False
 
+    def is_closed(self) -> bool:
+        """Returns whether the client's ``close`` ends this call. Work that holds a key may still acquire others."""
+        return self._sidecar.is_closed and not is_inside_any_hold()
+
+    def require_open(self) -> None:
+        if self.is_closed():
+            self._sidecar.require_open()
+
     def wake(self) -> None:
         if self._is_waiting:
             self._event.set()
@@ -71,7 +81,7 @@ class Waiter:
             self._is_waiting = True
             self._sidecar.close_callbacks.add(self.wake)
             while not is_ready():
-                self._sidecar.require_open()
+                self.require_open()
                 if now() >= deadline:
                     return False
                 # Wake up periodically, because the call that should wake this one may be aborted by an exception from a
@@ -142,6 +152,7 @@ class CallLimiter:
 
     def __init__(self) -> None:
         self.calls_in_flight: set[Waiter] = set()  # Calls that have reserved their keys and have no outcome yet.
+        self.last_failure_at = -math.inf  # When an acquire request last found the sidecar unavailable.
         self._queues: WeakValueDictionary[Hashable, KeyQueue] = WeakValueDictionary()
         self._borrowed_permits_by_queue: dict[KeyQueue, int] = {}
         self._keys_in_use: dict[Waiter, int] = {}  # For each call, how many keys it holds or has requested.

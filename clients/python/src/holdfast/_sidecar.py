@@ -54,8 +54,9 @@ class Response(NamedTuple):
 
 
 def lock_path(lock: str) -> str:
-    if not lock:
-        raise HoldfastError("the name of the lock is empty; name a DistributedLock of this pod")
+    """Returns the path of a lock. A name that passes this check needs no quoting in logs and errors."""
+    if not isinstance(lock, str) or not lock or not lock.isprintable():
+        raise HoldfastError(f"the name of the lock is {lock!r}; name a DistributedLock of this pod")
     return "/v1/locks/" + quote(lock, safe="")
 
 
@@ -146,12 +147,12 @@ class Sidecar:
         return sock
 
     async def send(
-        self, request: Request, timeout: float = REQUEST_TIMEOUT, *, is_long_running: bool = False
+        self, request: Request, timeout: float = REQUEST_TIMEOUT, *, check: Callable[[], object] | None = None
     ) -> Response:
         """Sends a request and returns its response, which has the status 0 if the connection failed or timed out.
 
-        With ``is_long_running``, it raises ``ClosedError`` when the client is closed, and keeps waiting after the
-        timeout as long as the sidecar responds to health checks.
+        With ``check``, it keeps waiting after the timeout as long as the sidecar responds to health checks. It calls
+        ``check`` regularly, which ends the wait by raising ``ClosedError``.
         """
         sent_at, data, sock = now(), b"", None
         try:
@@ -162,10 +163,10 @@ class Sidecar:
                     continue
                 if part is not None:
                     raise ConnectionFailure(ConnectionError("the connection has ended"))
-                if is_long_running:
-                    self.require_open()
+                if check:
+                    check()
                 if now() - sent_at > timeout:
-                    if not is_long_running or not await self._is_alive():
+                    if not check or not await self._is_alive():
                         raise ConnectionFailure(TimeoutError("timed out"))
                     timeout += PING_TIMEOUT
             self._idle_sockets.append(sock)
@@ -191,7 +192,7 @@ class Sidecar:
         logged_at = now()
         while True:
             self.require_open()
-            response = await (poll() if poll else self.send(Request("GET", lock_path(lock)), is_long_running=True))
+            response = await (poll() if poll else self.send(Request("GET", lock_path(lock)), check=self.require_open))
             if response.body.get("mode") == mode:
                 return response
             if response.status in (200, 400):

@@ -18,6 +18,12 @@ from ._validity import Validity
 RENEWALS_PER_LEASE = 3
 POLLS_PER_LEASE = 10  # Limits the delay before a failed poll is retried.
 _HANDING_OVER_REASON = "this pod is handing over"
+# Why a key's lease was lost, by the "ending" of the sidecar's last grant or the "reason" of its refusal to renew.
+_LOSS_REASON_BY_ENDING = {
+    "max-hold": "it has reached the lock's maxHold",
+    "revoked": "it was revoked",
+    "fewer-holders": "the lock now allows fewer holders",
+}
 # How many seconds renewals continue after async work was interrupted, if a busy thread only might belong to that work.
 # This leaves time to find out. A thread counts as left over from the work only once nothing awaits its call any more,
 # and an asyncio cancellation takes several event loop iterations to reach that await.
@@ -52,6 +58,8 @@ class Term:
         self._sidecar = sidecar
         self._release_request = release
         self._loss_reason = ""
+        self._ending: str = grant.get("ending", "")
+        self._is_key = "leaseId" in grant
         self._timeout_scope: asyncio.Timeout | None = None
         self._callbacks = EndCallbacks(sidecar.runtime, name)
         self._state_changed = sidecar.runtime.new_event()
@@ -60,7 +68,8 @@ class Term:
         self._is_block_running = False
         self._late_checks = 0  # How many checks in a row have seen the async work run after it had to stop.
         self._extend(grant, sent_at)
-        sidecar.close_callbacks.add(self.stop)
+        if not self._is_key:  # Closing the client lets the work under a key finish.
+            sidecar.close_callbacks.add(self.stop)
 
     def is_forked(self) -> bool:
         """Returns whether this is a forked child, which may read the lease but must neither renew nor release it."""
@@ -86,19 +95,27 @@ class Term:
         elif self.is_forked() and (is_expired or self.validity.must_stop):
             self._loss_reason = self._loss_reason or "it has ended in the process from which this one was forked"
         elif is_expired:
-            self._loss_reason = self._loss_reason or self.validity.expiry_reason()
+            self._loss_reason = self._loss_reason or self._expiry_reason()
         return not self._loss_reason
+
+    def _expiry_reason(self) -> str:
+        return _LOSS_REASON_BY_ENDING.get(self._ending) or self.validity.expiry_reason()
 
     def stop_error(self) -> HoldfastError | None:
         """Returns the error that explains why the work must stop, or None if it may continue."""
         if not self.is_held():
             return self._new_loss_error()
-        if self._sidecar.is_closed:
-            return ClosedError("the client was closed")
-        return ClosedError("the call was cancelled, has failed or has ended") if self.validity.must_stop else None
+        return ClosedError(f"{self.name}: {reason}") if (reason := self._stop_reason()) else None
+
+    def _stop_reason(self) -> str:
+        if self._loss_reason:
+            return f"the lease was lost: {self._loss_reason}"
+        if self._sidecar.is_closed and not self._is_key:
+            return "the client was closed"
+        return "the call was cancelled, has failed or has ended" if self.validity.must_stop else ""
 
     def _new_loss_error(self) -> LeaseLostError:
-        return LeaseLostError(f"the lease was lost: {self._loss_reason}")
+        return LeaseLostError(f"{self.name}: {self._stop_reason()}")
 
     def stop(self, loss_reason: str = "") -> None:
         """Tells the work to stop, and records the lease as lost if a ``loss_reason`` is given.
@@ -133,8 +150,10 @@ class Term:
     def update(self, grant: Json, sent_at: float) -> None:
         """Applies a renewal or poll response. The term is lost if it has no validity or a different fencing token."""
         self.is_held()  # Check the local deadline first, so that a stall is reported as the cause.
+        self._ending = grant.get("reason") or grant.get("ending") or self._ending
         if grant.get("fencingToken", 0) != self.token or not grant.get("validForMs"):
-            self.stop(grant.get("detail", "this pod no longer holds the lock"))
+            detail = grant.get("detail", "this pod no longer holds the lock")
+            self.stop(_LOSS_REASON_BY_ENDING.get(self._ending) or detail)
             self.validity.expire_now()
         elif self.is_renewing:
             self._extend(grant, sent_at)
@@ -166,10 +185,6 @@ class Term:
         self._callbacks.add(callback)
         if self.is_released:
             self._callbacks.start_pending()
-        elif not isinstance(self._sidecar.runtime, AsyncioRuntime):
-            # The watchdog job runs the on_end callbacks, so make sure that it is running. For a key it normally starts
-            # only with the first renewal, but Client.close() can stop the work before that.
-            self.start_watchdog()
 
     def start_watchdog(self, *, exit_on_overrun: bool = False) -> None:
         """Starts the job that runs the ``on_end`` callbacks when the work must stop. Later calls do nothing.
@@ -216,8 +231,8 @@ class Term:
 
     def _on_overrun(self) -> None:
         overrun = (
-            f"the work still runs, and another pod may do the same now ({self.stop_error()}); call lease.check() before"
-            " each step, or stop the work with lease.on_end"
+            f"the work still runs, and another pod may do the same now ({self._stop_reason()}); call lease.check()"
+            " before each step, or stop the work with lease.on_end"
         )
         if self in _terms_that_exit_on_overrun:
             advice = "if all its writes are fenced, create the client with exit_on_overrun=False"
@@ -266,13 +281,13 @@ class Term:
     def _on_timeout_scope_expired(self) -> None:
         """Records the lease as lost after the block's timeout has fired, unless the work was already told to stop."""
         if not self.validity.must_stop:
-            self.stop(self.validity.expiry_reason())
+            self.stop(self._expiry_reason())
 
     def log_stop_reason(self, error: BaseException | None) -> None:
         """Logs why a leader's or shard's work had to stop, and the work's error unless that only reflects the stop."""
         if not self.is_held():
             level = logging.INFO if self._loss_reason == _HANDING_OVER_REASON else logging.WARNING
-            log.log(level, "this pod has stopped leading %s: %s", self.name, self._new_loss_error())
+            log.log(level, "this pod has stopped leading %s: %s", self.name, self._stop_reason())
         while isinstance(error, LeaseLostError | ClosedError) and self.stop_error():
             error = error.__cause__
         if error:
@@ -359,7 +374,7 @@ class Term:
         stop. Otherwise an unresponsive sidecar would make that work overrun.
         """
         timeout = min(max(self.validity.remaining(), 1), REQUEST_TIMEOUT)
-        if "leaseId" in self.grant:
+        if self._is_key:
             for term in _terms_that_exit_on_overrun.copy():
                 timeout = min(timeout, max(term.validity.work_time_left(), _MIN_KEY_RELEASE_TIMEOUT))
         return timeout

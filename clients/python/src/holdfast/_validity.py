@@ -81,4 +81,4 @@ class Validity:
                 f"this process was blocked or paused for at least {stall:.1f} s, so it could not renew the lease;"
                 " move blocking calls off the event loop, or give the process more CPU"
             )
-        return "the sidecar or most Redis nodes did not respond in time, or maxHold is over"
+        return "it was not extended in time, as when the sidecar or most Redis nodes do not respond"

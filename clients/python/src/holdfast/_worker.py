@@ -105,16 +105,15 @@ class Worker:
         """
         if self.fork_detector.is_forked():  # Parent and child share the worker ID, so both would get the term.
             raise HoldfastError(f"a fork has copied the call for {self.lock}; call it after the fork, or use os._exit")
+        check = self.sidecar.require_open if is_long_running else None
         if self._batcher and self._batcher.is_batching():
             body: Json = {"lock": self.lock, "worker": self._id}
             for term in running:  # A leader has one term at most.
                 body["fencingToken"] = term.token
-            if response := await self._batcher.poll(
-                body, self.sidecar.require_open if is_long_running else lambda: None
-            ):
+            if response := await self._batcher.poll(body, check or (lambda: None)):
                 return response
         self._stream.start()
-        return await self.sidecar.send(self.new_request(query, running), is_long_running=is_long_running)
+        return await self.sidecar.send(self.new_request(query, running), check=check)
 
     async def poll_with_retry(self, mode: str, suffix: str = "", running: Collection[Term] = ()) -> Response:
         """Polls until the sidecar responds.

@@ -1,10 +1,12 @@
 """In-memory locks for testing an application. They need no sidecar and no Redis."""
 
+import contextlib
 import http.server
 import json
+import socket
 import socketserver
 import threading
-from typing import Self
+from typing import Any, Self
 
 from ._clients import AsyncClient, Client
 from ._errors import HoldfastError
@@ -25,9 +27,12 @@ class InMemoryLocks:
     def __init__(self) -> None:
         self._locks = LockStore()
         self._pods: list[_FakeSidecar] = []
+        self._is_closed = False
 
     def url(self) -> str:
         """Starts the fake sidecar of a new pod, and returns its address for use as ``HOLDFAST_URL``."""
+        if self._is_closed:
+            raise HoldfastError("these InMemoryLocks are closed; create new ones")
         pod = _FakeSidecar(self._locks)
         self._pods.append(pod)
         threading.Thread(target=pod.serve_forever, args=[0.02], name="holdfast-testing", daemon=True).start()
@@ -55,7 +60,7 @@ class InMemoryLocks:
         self._locks.hold(lock, _key_name_or_empty(key))
 
     def revoke(self, lock: str, key: Key | None = None) -> None:
-        """Simulates a lost lease for the key, or for the whole lock if no key is given.
+        """Revokes the lease of the key, or all leases of the lock if no key is given.
 
         It is free immediately, even if it was released with ``keep_for``.
         """
@@ -66,11 +71,10 @@ class InMemoryLocks:
         self._locks.hand_over(lock)
 
     def close(self) -> None:
-        """Stops the fake sidecars of all pods."""
+        """Stops the fake sidecars of all pods. Calls of their clients then raise ``UnavailableError``."""
+        self._is_closed = True
         while self._pods:
-            pod = self._pods.pop()
-            pod.shutdown()
-            pod.server_close()
+            self._pods.pop().close()
 
     def __enter__(self) -> Self:
         return self
@@ -90,6 +94,22 @@ class _FakeSidecar(socketserver.ThreadingTCPServer):
     def __init__(self, locks: LockStore) -> None:
         super().__init__(("127.0.0.1", 0), _RequestHandler)
         self.locks = locks
+        self._connections: set[socket.socket] = set()
+
+    def process_request(self, request: Any, client_address: Any) -> None:
+        self._connections.add(request)
+        super().process_request(request, client_address)
+
+    def close_request(self, request: Any) -> None:
+        self._connections.discard(request)
+        super().close_request(request)
+
+    def close(self) -> None:
+        self.shutdown()
+        self.server_close()
+        for connection in self._connections.copy():
+            with contextlib.suppress(OSError):  # Its thread has just closed it.
+                connection.shutdown(socket.SHUT_RDWR)
 
 
 class _RequestHandler(http.server.BaseHTTPRequestHandler):
