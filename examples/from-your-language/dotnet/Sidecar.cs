@@ -16,6 +16,9 @@ sealed record State(string? Mode, long? FencingToken, long ValidForMs, long Wait
     /// <summary>A timestamp from before the request, so that a slow response cannot extend the deadline.</summary>
     public long SentAt { get; init; }
 
+    /// <summary>The token of a key's lease, by that key.</summary>
+    public Dictionary<string, long>? FencingTokens { get; init; }
+
     public TimeSpan PollAfter => TimeSpan.FromMilliseconds(PollAfterMs ?? Math.Max(ValidForMs / 3, 100));
 
     /// <summary>What is left for work under this token. The last tenth of the validity is for stopping.</summary>
@@ -62,7 +65,7 @@ public sealed partial class Sidecar(ILogger<Sidecar> log) : IDisposable
                 throw new InvalidOperationException(state?.Detail);
             }
             isUnavailable = 0;
-            return state is null ? null : state with { SentAt = sentAt };
+            return state is null ? null : state with { SentAt = sentAt, FencingToken = state.FencingTokens?.Values.Single() ?? state.FencingToken };
         }
         catch (Exception e) when (e is HttpRequestException or OperationCanceledException)
         {
