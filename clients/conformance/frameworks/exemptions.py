@@ -36,7 +36,7 @@ TESTED_ELSEWHERE = [
     Exemption("docs/recipes.md", 'client.key("customers"', "test_payment"),
     Exemption("clients/jdbc/README.md", "database.run(", "ReadmeSamplesTest"),
     Exemption("redlock/README.md", "import dev.holdfast.redlock", "ReadmeTest"),
-    Exemption("redlock/README.md", "public class Pay", "ReadmeTest"),
+    Exemption("redlock/README.md", "public class Book", "ReadmeTest"),
     # These tests have equivalent code, and do not read the README.
     Exemption("clients/shedlock/README.md", "LockProvider lockProvider(", "MigrationTest, CrashTest"),
     Exemption("clients/spring/README.md", "@LeaderOnly(", "LeaderOnlyTest, SpringOrdersE2eTest"),

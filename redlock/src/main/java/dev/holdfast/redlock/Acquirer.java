@@ -8,7 +8,7 @@ import java.util.stream.Stream;
  * Does the work of a {@link Contender}: a {@link SlotContender} for a lock with one holder, and a {@link SlotSearch}
  * for a lock with several. Thread-safe.
  */
-sealed interface Acquirer permits SlotContender, SlotSearch {
+interface Acquirer {
 
     /** Starts contending after this initial backoff. See {@link Contender#start(Duration)}. */
     void start(Duration initialBackoff);

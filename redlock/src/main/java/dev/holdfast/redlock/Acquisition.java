@@ -10,7 +10,8 @@ public sealed interface Acquisition {
     record Acquired(Lease lease) implements Acquisition {}
 
     /**
-     * Another holder has the lock.
+     * Another holder has the lock. Locks are not reentrant, so if the holder has this process's own name, the call may
+     * be nested in the work of that holder.
      *
      * @param retryAfter the earliest time from now at which another attempt can succeed if the holder has crashed
      */

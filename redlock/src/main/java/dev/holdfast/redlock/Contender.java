@@ -1,14 +1,12 @@
 package dev.holdfast.redlock;
 
-import java.util.stream.Stream;
 import static java.util.concurrent.TimeUnit.MICROSECONDS;
+
 import dev.holdfast.redlock.Acquisition.Holder;
 import java.time.Duration;
-import java.util.ArrayList;
-import java.util.Comparator;
-import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.Executor;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**

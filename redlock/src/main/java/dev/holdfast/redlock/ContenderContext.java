@@ -1,6 +1,5 @@
 package dev.holdfast.redlock;
 
-import org.jspecify.annotations.Nullable;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -8,6 +7,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.IntConsumer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The state that all contenders of one engine share: limits, local wait queues and cached observations. Only engine
@@ -47,7 +47,7 @@ final class ContenderContext {
         this.engine = engine;
         this.claimRegistry = claimRegistry;
         this.observer = observer;
-        this.slotScanner = new SlotScanner(this);
+        this.slotScanner = new SlotScanner(engine);
         this.standbyAttemptThrottle = CongestionThrottle.forAttempts(engine);
         this.standbyPollThrottle = CongestionThrottle.forPolls(engine);
     }
@@ -80,7 +80,8 @@ final class ContenderContext {
     }
 
     /** Returns the cached observations of this slot; null if there are none, or if it was free on all nodes. */
-    @Nullable RecordWatch cachedWatch(String slotName) {
+    @Nullable
+    RecordWatch cachedWatch(String slotName) {
         return recordWatchesBySlotName.get(slotName);
     }
 

@@ -1,11 +1,9 @@
 package dev.holdfast.redlock;
 
-import java.util.List;
-import java.util.ArrayList;
 import dev.holdfast.redlock.Acquisition.Holder;
-import java.util.LinkedHashSet;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Optional;
-import java.util.SequencedSet;
 
 /**
  * This process's waiters for one slot of a lock, in order of arrival. Only the first four join the queue on the Redis

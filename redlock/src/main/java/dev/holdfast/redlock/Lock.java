@@ -36,12 +36,17 @@ public record Lock(
     private static final long RELEASED_ENTRY_TTL_MILLIS = 60_000;
 
     private static final Pattern VALID_NAME = Pattern.compile("[\\x21-\\x7e]{1,512}");
+    private static final Pattern INVISIBLE = Pattern.compile("[^\\x20-\\x7e]");
 
     /** Validates all settings except the lease duration, which an acquisition checks against the node set. */
     public Lock {
         if (!VALID_NAME.matcher(name).matches()) {
+            // The name may come from a user, and the message may end up in a log.
+            String shown = INVISIBLE
+                    .matcher(name.substring(0, Math.min(name.length(), 512)))
+                    .replaceAll(found -> "<U+%04X>".formatted(found.group().codePointAt(0)));
             throw new IllegalArgumentException(
-                    "lock name \"" + name + "\": use 1 to 512 printable ASCII characters without spaces");
+                    "lock name \"" + shown + "\": use 1 to 512 printable ASCII characters without spaces");
         }
         if (lockDelay.isNegative()) {
             throw new IllegalArgumentException("lockDelay is " + lockDelay + "; set 0 or more");

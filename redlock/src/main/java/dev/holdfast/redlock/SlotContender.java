@@ -1,6 +1,6 @@
 package dev.holdfast.redlock;
 
-import java.util.stream.Stream;
+import java.util.function.BooleanSupplier;
 import static java.util.concurrent.TimeUnit.NANOSECONDS;
 
 import dev.holdfast.redlock.Acquisition.Holder;
@@ -10,6 +10,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.Executor;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -99,6 +100,9 @@ final class SlotContender implements Acquirer {
     private RecordWatch recordWatch;
     private State state = State.NEW;
 
+    /** Whether a waiting contender may make an attempt now. See {@link #attemptOnlyIf}. */
+    private BooleanSupplier mayAttempt = () -> true;
+
     /** The timeout, counted from {@link #startedAt}. It is 0 for no wait, and {@code Long.MAX_VALUE} for no timeout. */
     private long timeoutNanos;
 
@@ -187,7 +191,8 @@ final class SlotContender implements Acquirer {
     }
 
     private QueuedWaiter newQueuedWaiter(String waiterId, WaitMode waitMode) {
-        return new QueuedWaiter(contenderContext, lock, slotName, timing, waiterId, queueArrivalWallMicros, waitMode, this::onObserved);
+        return new QueuedWaiter(
+                contenderContext, lock, slotName, timing, waiterId, queueArrivalWallMicros, waitMode, this::onObserved);
     }
 
     @Override
@@ -252,6 +257,19 @@ final class SlotContender implements Acquirer {
     }
 
     // The methods below run in engine tasks.
+
+    /**
+     * Makes the contender keep waiting while the condition is false, although it could acquire the slot. Call
+     * {@link #evaluateNextAttempt} when the condition may have become true.
+     */
+    void attemptOnlyIf(BooleanSupplier condition) {
+        mayAttempt = condition;
+    }
+
+    /** Whether the contender holds its slot, or may hold it in a moment. */
+    boolean isTakingSlot() {
+        return state == State.ATTEMPTING || state == State.IN_LOCK_DELAY || state == State.ACQUIRED;
+    }
 
     /** Stops contending, because the engine is closed. A lease that was acquired is lost. */
     private void onEngineClosed() {
@@ -439,7 +457,7 @@ final class SlotContender implements Acquirer {
     }
 
     /** Decides whether a waiting contender tries to acquire the lock now, gives up, or checks again later. */
-    private void evaluateNextAttempt() {
+    void evaluateNextAttempt() {
         if (state != State.WAITING) {
             return;
         }
@@ -488,7 +506,7 @@ final class SlotContender implements Acquirer {
                 Math.max(queueDelayNanos, remainingBackoffNanos), queuedWaiter.nanosUntilPreferredWaitersRejoin(now));
         if (delay > 0) {
             nextActionTimer = engine.schedule(delay, this::evaluateNextAttempt);
-        } else {
+        } else if (mayAttempt.getAsBoolean()) {
             submitAttempt();
         }
     }

@@ -9,43 +9,57 @@ import java.util.Optional;
 import java.util.Queue;
 
 /**
- * Reads all slots of a lock in one round trip, into the observations that {@link ContenderContext} caches. Only engine
- * tasks use it.
+ * Reads all slots of a lock in one round trip. Only engine tasks use it.
  */
 final class SlotScanner {
 
     /** Further scans are queued, so that their requests neither fill the memory nor delay renewals. */
     private static final int MAX_SCANS_IN_FLIGHT = 4;
 
-    private final ContenderContext contenderContext;
     private final Engine engine;
-    private final Queue<SlotSearch> queued = new ArrayDeque<>(0);
+    private final Queue<Reader> queued = new ArrayDeque<>(0);
     private int scansInFlight;
 
-    SlotScanner(ContenderContext contenderContext) {
-        this.contenderContext = contenderContext;
-        this.engine = contenderContext.engine;
+    /** A caller that needs a scan. */
+    interface Reader {
+        Lock lock();
+
+        /** Whether the caller no longer needs the scan. */
+        boolean isFinished();
+
+        /** Receives what a node has shown for a slot, even after {@link #onScanned}. */
+        void onObserved(int node, int slot, Reply.Observed seen);
+
+        /**
+         * Called once, when a quorum of nodes has shown each slot as of {@code startedAt} or later, or no longer can.
+         *
+         * @param failure present if too few nodes have responded
+         */
+        void onScanned(Tick startedAt, Optional<Acquisition> failure);
     }
 
-    /** Scans the slots of the search's lock, and then calls {@link SlotSearch#onScanned} in a later task. */
-    void submit(SlotSearch search) {
-        queued.add(search);
+    SlotScanner(Engine engine) {
+        this.engine = engine;
+    }
+
+    void submit(Reader reader) {
+        queued.add(reader);
         startNext();
     }
 
     private void startNext() {
         while (scansInFlight < MAX_SCANS_IN_FLIGHT && !queued.isEmpty()) {
-            SlotSearch search = queued.remove();
-            if (!search.isFinished()) {
+            Reader reader = queued.remove();
+            if (!reader.isFinished()) {
                 scansInFlight++;
-                new Scan(search).start();
+                new Scan(reader).start();
             }
         }
     }
 
     /** One scan. It ends when a quorum of nodes has shown all slots, or no longer can. */
     private final class Scan {
-        private final SlotSearch search;
+        private final Reader reader;
         private final Lock lock;
         private final Tick startedAt = engine.now();
         private final int[] slotsReadByNode = new int[engine.nodeCount()];
@@ -54,9 +68,9 @@ final class SlotScanner {
         private int completeNodes;
         private boolean hasEnded;
 
-        Scan(SlotSearch search) {
-            this.search = search;
-            this.lock = search.lock();
+        Scan(Reader reader) {
+            this.reader = reader;
+            this.lock = reader.lock();
         }
 
         void start() {
@@ -79,10 +93,7 @@ final class SlotScanner {
         }
 
         private void onObserved(int node, int slot, Reply.Observed seen) {
-            // The release of this process's own stale record reaches the node before any later attempt.
-            if (!contenderContext.claimRegistry.releaseIfOwnStaleRecord(node, lock, slot, seen.record())) {
-                contenderContext.cacheObservation(lock.slotName(slot), node, seen);
-            }
+            reader.onObserved(node, slot, seen);
             if (++slotsReadByNode[node] == lock.holders() && ++completeNodes == engine.quorum) {
                 end(Optional.empty());
             }
@@ -102,7 +113,7 @@ final class SlotScanner {
             if (!hasEnded) {
                 hasEnded = true;
                 scansInFlight--;
-                search.onScanned(startedAt, failure);
+                reader.onScanned(startedAt, failure);
                 startNext();
             }
         }

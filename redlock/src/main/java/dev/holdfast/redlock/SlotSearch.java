@@ -32,13 +32,13 @@ import org.jspecify.annotations.Nullable;
  *       proof that it is gone.
  * </ol>
  *
- * <p><b>Invariants.</b> The first slot that is acquired wins, and the contenders of the others are withdrawn and
+ * <p><b>Invariants.</b> A waiting contender makes no attempt while another one does. The first slot that is acquired wins, and the contenders of the others are withdrawn and
  * dropped. The listener receives exactly one result.
  *
  * <p><b>Threading.</b> All state changes run in engine tasks, and so do the listeners of the slots. The caller's
  * listener runs outside of them, in order, on the callback executor.
  */
-final class SlotSearch implements Acquirer {
+final class SlotSearch implements Acquirer, SlotScanner.Reader, SlotWatchLimiter.Watcher {
 
     private static final Acquisition NO_REFUSAL = new Acquisition.Cancelled();
 
@@ -94,7 +94,8 @@ final class SlotSearch implements Acquirer {
         this.firstSlot = (int) (engine.environment.random().nextDouble() * lock().holders());
     }
 
-    Lock lock() {
+    @Override
+    public Lock lock() {
         return call.lock();
     }
 
@@ -149,15 +150,16 @@ final class SlotSearch implements Acquirer {
 
     // The methods below run in engine tasks.
 
-    /** Called by {@link SlotWatchLimiter} when this caller's turn has come to wait for all slots. */
-    void onMayWatchAllSlots() {
+    @Override
+    public void onMayWatchAllSlots() {
         mayWatchAllSlots = true;
         if (step == Step.WAITING_FOR_FIRST_SLOT) {
-            search(); // If several slots were free by now, their contenders would all make an attempt.
+            search(); // Other slots may have become free meanwhile.
         }
     }
 
-    boolean isFinished() {
+    @Override
+    public boolean isFinished() {
         return step == Step.FINISHED;
     }
 
@@ -165,6 +167,7 @@ final class SlotSearch implements Acquirer {
         Slot slot = new Slot(index, slotCall, isFromScan);
         slots.add(slot);
         applyPriority.accept(slot.contender);
+        slot.contender.attemptOnlyIf(() -> slots.stream().noneMatch(other -> other.contender.isTakingSlot()));
         return slot.contender;
     }
 
@@ -188,12 +191,16 @@ final class SlotSearch implements Acquirer {
         contenderContext.slotScanner.submit(this);
     }
 
-    /**
-     * Called by {@link SlotScanner} when the cached observations show each slot as of {@code scannedAt} or later.
-     *
-     * @param failure present if too few nodes have responded
-     */
-    void onScanned(Tick scannedAt, Optional<Acquisition> failure) {
+    @Override
+    public void onObserved(int node, int slot, Reply.Observed seen) {
+        // The release of this process's own stale record reaches the node before any later attempt.
+        if (!contenderContext.claimRegistry.releaseIfOwnStaleRecord(node, lock(), slot, seen.record())) {
+            contenderContext.cacheObservation(lock().slotName(slot), node, seen);
+        }
+    }
+
+    @Override
+    public void onScanned(Tick scannedAt, Optional<Acquisition> failure) {
         if (step == Step.FINISHED) {
             return;
         }
@@ -230,7 +237,8 @@ final class SlotSearch implements Acquirer {
         // One proof is enough, because the leases of all overdue holders are timed from this scan.
         if (step == Step.LAST_SEARCH && !hasTriedOverdueSlot && overdue.isPresent()) {
             hasTriedOverdueSlot = true;
-            step = Step.SEARCHING; // If another caller takes that slot over, a further scan finds the other overdue ones.
+            step = Step.SEARCHING; // If another caller takes that slot over, a further scan finds the other
+            // overdue ones.
             slotsToTry.add(overdue.get());
         }
     }
@@ -266,6 +274,13 @@ final class SlotSearch implements Acquirer {
             case Acquisition.Kept(var left) -> left;
             case Acquisition.NoQuorum _, Acquisition.Cancelled _, Acquisition.Acquired _ -> WaitMode.FOREVER;
         };
+    }
+
+    private void letNextSlotAttempt() {
+        slots.stream()
+                .map(slot -> slot.contender)
+                .filter(SlotContender::isAcquirable)
+                .forEach(SlotContender::evaluateNextAttempt);
     }
 
     private void onSlotRefused(Slot slot, Acquisition reason) {
@@ -331,6 +346,7 @@ final class SlotSearch implements Acquirer {
                 finish(result);
             } else {
                 onSlotRefused(this, result);
+                letNextSlotAttempt();
             }
         }
 
@@ -346,6 +362,7 @@ final class SlotSearch implements Acquirer {
             if (step == Step.FIRST_SLOT) {
                 search();
             }
+            letNextSlotAttempt();
             if (step != Step.FINISHED) {
                 callListener(() -> listener.onRefusal(reason));
             }

@@ -17,37 +17,45 @@ final class SlotWatchLimiter {
     /** The number of slots that those callers may wait for together. Each needs about 3 kB. */
     static final int MAX_WATCHED_SLOTS = 2500;
 
-    private final Map<String, SlotSearch> watchersByLockName = new HashMap<>();
-    private final Set<SlotSearch> queued = new LinkedHashSet<>();
+    private final Map<String, Watcher> watchersByLockName = new HashMap<>();
+    private final Set<Watcher> queued = new LinkedHashSet<>();
     private int watchedSlots;
 
+    /** A caller that waits for a slot. */
+    interface Watcher {
+        Lock lock();
+
+        /** Called when the turn of a caller that was refused at first has come. */
+        void onMayWatchAllSlots();
+    }
+
     /**
-     * Returns whether the search may wait for all slots now. Otherwise {@link SlotSearch#onMayWatchAllSlots} is called
+     * Returns whether the watcher may wait for all slots now. Otherwise {@link Watcher#onMayWatchAllSlots} is called
      * when it may.
      */
-    boolean tryAcquire(SlotSearch search) {
-        if (search.lock().permanent() || tryAdmit(search)) {
+    boolean tryAcquire(Watcher watcher) {
+        if (watcher.lock().permanent() || tryAdmit(watcher)) {
             return true;
         }
-        queued.add(search);
+        queued.add(watcher);
         return false;
     }
 
-    /** Forgets a search that has ended, and passes its turn on. */
-    void release(SlotSearch search) {
-        queued.remove(search);
-        if (watchersByLockName.remove(search.lock().name(), search)) {
-            watchedSlots -= search.lock().holders();
-            List<SlotSearch> admitted = new ArrayList<>(1);
+    /** Forgets a watcher that has ended, and passes its turn on. */
+    void release(Watcher watcher) {
+        queued.remove(watcher);
+        if (watchersByLockName.remove(watcher.lock().name(), watcher)) {
+            watchedSlots -= watcher.lock().holders();
+            List<Watcher> admitted = new ArrayList<>(1);
             queued.removeIf(next -> tryAdmit(next) && admitted.add(next));
-            admitted.forEach(SlotSearch::onMayWatchAllSlots);
+            admitted.forEach(Watcher::onMayWatchAllSlots);
         }
     }
 
-    private boolean tryAdmit(SlotSearch search) {
-        Lock lock = search.lock();
+    private boolean tryAdmit(Watcher watcher) {
+        Lock lock = watcher.lock();
         if (watchedSlots + lock.holders() > MAX_WATCHED_SLOTS
-                || watchersByLockName.putIfAbsent(lock.name(), search) != null) {
+                || watchersByLockName.putIfAbsent(lock.name(), watcher) != null) {
             return false;
         }
         watchedSlots += lock.holders();

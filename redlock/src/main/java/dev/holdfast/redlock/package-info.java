@@ -13,8 +13,8 @@
  * 5. LeaseState has the validity that a lease has granted, and saves it. LeaseRenewer renews the lease.
  * 6. Lease, Acquisition and RedlockObserver are what callers receive. Only these three depend on each other.
  * 7. SlotContender makes one Attempt after another, at the times that its QueuedWaiter and its WaitPolicy allow. The
- *    waiters of one process first queue in a LocalWaitQueue. Contender has one SlotContender for each slot, or else a
- *    LeaseResumption, which resumes a saved lease.
+ *    waiters of one process first queue in a LocalWaitQueue. A SlotSearch finds any slot of a lock with several
+ *    holders. Contender has one of those two, or else a LeaseResumption, which resumes a saved lease.
  * 8. Roster lists the processes that share a lock's shards. No lease depends on it.
  * 9. Redlock is the public facade.
  */

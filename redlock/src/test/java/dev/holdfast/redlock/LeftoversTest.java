@@ -89,7 +89,9 @@ class LeftoversTest {
         nodes.advance(OUTAGE);
         deliver(late);
 
-        assertThat(tryOnce(b, KEY)).isInstanceOf(Acquisition.HeldByAnother.class);
+        CompletableFuture<Redlock.Inspection> seenByOthers = b.inspect(KEY, 0);
+        nodes.advance(VirtualNodes.ROUND_TRIP);
+        assertThat(seenByOthers).isCompletedWithValueMatching(Redlock.Inspection.HeldBy.class::isInstance);
         assertThat(tryOnce(a, KEY)).isInstanceOf(Acquisition.Acquired.class);
     }
 

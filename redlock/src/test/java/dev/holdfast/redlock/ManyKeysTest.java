@@ -2,6 +2,7 @@ package dev.holdfast.redlock;
 
 import static dev.holdfast.redlock.AsyncAcquire.acquireAsync;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.time.Duration;
 import java.util.ArrayList;
@@ -91,7 +92,7 @@ class ManyKeysTest {
                                 0,
                                 Request.Witness.NO_EXPIRY_EVIDENCE,
                                 "",
-                                5));
+                                new VirtualProcess(nodes).wallMicros()));
             }
         }
         Redlock client = nodes.client("a", LEASE);
@@ -125,5 +126,11 @@ class ManyKeysTest {
     private static void queueUp(List<Redlock> clients, Lock lock, Duration wait) {
         clients.forEach(client -> IntStream.range(0, LocalWaitQueue.MAX_WAITERS_IN_REDIS_QUEUE)
                 .forEach(_ -> acquireAsync(client, lock, wait)));
+    }
+
+    @Test
+    void errorForAnInvalidNameShowsItsInvisibleCharacters() {
+        assertThatThrownBy(() -> Lock.key("a\nERROR\u200b", Duration.ofSeconds(10)))
+                .hasMessageStartingWith("lock name \"a<U+000A>ERROR<U+200B>\"");
     }
 }

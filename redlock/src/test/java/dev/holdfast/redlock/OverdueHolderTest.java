@@ -12,7 +12,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** {@link Contender#WHILE_OVERDUE} with clocks that differ, and with holders that renew as often as they like. */
+/** Calls that meet an overdue holder, with clocks that differ, and with holders that renew as often as they like. */
 class OverdueHolderTest {
 
     private static final Duration LEASE = Duration.ofSeconds(10);
@@ -36,9 +36,13 @@ class OverdueHolderTest {
     }
 
     private CompletableFuture<Acquisition> tryWithSkew(int seconds) {
+        return askWithSkew(seconds, Contender.WHILE_OVERDUE);
+    }
+
+    private CompletableFuture<Acquisition> askWithSkew(int seconds, Duration wait) {
         VirtualProcess process = new VirtualProcess(nodes);
         process.advanceWallClock(Duration.ofSeconds(seconds));
-        return acquireAsync(nodes.client("caller" + seconds, LEASE, process), LOCK, Contender.WHILE_OVERDUE);
+        return acquireAsync(nodes.client("caller" + seconds, LEASE, process), LOCK, wait);
     }
 
     @ParameterizedTest
@@ -79,6 +83,50 @@ class OverdueHolderTest {
         nodes.advance(LEASE.plus(ROUND_TRIPS));
 
         assertThat(asked).isCompletedWithValueMatching(Acquisition.Acquired.class::isInstance);
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {0, 1, 5, 10})
+    void newProcessWithAShortWaitGetsTheLockOfAnOverdueHolder(int waitSeconds) {
+        holdFor(100);
+        holder.close();
+        nodes.advance(LEASE.minusSeconds(waitSeconds).plus(ROUND_TRIPS)); // It is overdue when the wait ends.
+
+        CompletableFuture<Acquisition> asked = askWithSkew(0, Duration.ofSeconds(waitSeconds));
+        nodes.advance(LEASE);
+        assertThat(asked).isNotDone();
+        nodes.advance(Duration.ofSeconds(1));
+
+        assertThat(asked).isCompletedWithValueMatching(Acquisition.Acquired.class::isInstance);
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {0, 5})
+    void waitForALiveHolderEndsOnTime(int waitSeconds) {
+        holdFor(100);
+
+        CompletableFuture<Acquisition> asked = askWithSkew(0, Duration.ofSeconds(waitSeconds));
+        nodes.advance(Duration.ofSeconds(waitSeconds).plus(ROUND_TRIPS));
+
+        assertThat(asked).isCompletedWithValueMatching(Acquisition.HeldByAnother.class::isInstance);
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {-3600, 20, 3600})
+    void liveHolderThatLooksOverdueDelaysOneRefusalUntilItsRenewal(int skew) {
+        Lease lease = holdFor(100);
+        VirtualProcess process = new VirtualProcess(nodes);
+        process.advanceWallClock(Duration.ofSeconds(skew));
+        Redlock caller = nodes.client("caller", LEASE, process);
+
+        CompletableFuture<Acquisition> first = acquireAsync(caller, LOCK, Duration.ZERO);
+        nodes.advance(LEASE.dividedBy(3).plus(ROUND_TRIPS));
+        CompletableFuture<Acquisition> second = acquireAsync(caller, LOCK, Duration.ZERO);
+        nodes.advance(ROUND_TRIPS);
+
+        assertThat(first).isCompletedWithValueMatching(Acquisition.HeldByAnother.class::isInstance);
+        assertThat(second).isCompletedWithValueMatching(Acquisition.HeldByAnother.class::isInstance);
+        assertThat(lease.isHeld()).isTrue();
     }
 
     @Test

@@ -6,15 +6,22 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.holdfast.redlock.Acquisition.Acquired;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
+import java.util.Random;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Locks with several holders. Each holder has its own slot, which is a separate lock on the nodes. */
 class SeveralHoldersTest {
 
     private static final Duration LEASE = Duration.ofSeconds(30);
     private static final Lock THREE = Lock.named("reports", LEASE).withHolders(3);
+    private static final Lock FIFTY = Lock.key("exports", LEASE).withHolders(50);
     private static final Duration ROUND_TRIPS = VirtualNodes.ROUND_TRIP.multipliedBy(20);
 
     private final VirtualNodes nodes = VirtualNodes.withFixedLatency();
@@ -131,6 +138,109 @@ class SeveralHoldersTest {
 
         assertThat(held(List.of(alone))).extracting(Lease::slot).containsExactly(0);
         assertThat(held(asked)).extracting(Lease::slot).containsExactlyInAnyOrder(1, 2);
+    }
+
+    private List<Lease> fill(Redlock client, Lock lock) {
+        List<CompletableFuture<Acquisition>> asked = new ArrayList<>();
+        for (int i = 0; i < lock.holders(); i++) {
+            asked.add(acquireAsync(client, lock, Duration.ZERO));
+            nodes.advance(ROUND_TRIPS);
+        }
+        assertThat(held(asked)).hasSize(lock.holders());
+        return held(asked);
+    }
+
+    @Test
+    void refusalTakesTwoRoundTripsAndTheLastFreeSlotThree() {
+        List<Lease> leases = fill(nodes.client("holder", LEASE), FIFTY);
+        Redlock caller = nodes.client("caller", LEASE);
+
+        CompletableFuture<Acquisition> refused = acquireAsync(caller, FIFTY, Duration.ZERO);
+        nodes.advance(VirtualNodes.ROUND_TRIP.multipliedBy(2));
+        assertThat(refused).isCompletedWithValueMatching(Acquisition.HeldByAnother.class::isInstance);
+
+        leases.get(17).release();
+        nodes.advance(ROUND_TRIPS);
+        CompletableFuture<Acquisition> last = acquireAsync(caller, FIFTY, Duration.ZERO);
+        nodes.advance(VirtualNodes.ROUND_TRIP.multipliedBy(3));
+        assertThat(held(List.of(last))).hasSize(1);
+    }
+
+    @Test
+    void tooFewNodesAreNeverReportedAsAFullLock() {
+        fill(nodes.client("holder", LEASE), FIFTY);
+        CompletableFuture<Acquisition> asked = acquireAsync(nodes.client("caller", LEASE), FIFTY, Duration.ZERO);
+        nodes.advance(VirtualNodes.ROUND_TRIP.dividedBy(2));
+
+        nodes.server(0).reachable(false);
+        nodes.server(1).reachable(false);
+        nodes.advance(LEASE.dividedBy(3));
+
+        assertThat(asked).isCompletedWithValueMatching(Acquisition.NoQuorum.class::isInstance);
+    }
+
+    @Test
+    void callersWithoutAWaitTakeOverAllSlotsOfAnOverdueProcess() {
+        VirtualProcess lost = new VirtualProcess(nodes);
+        Lock five = FIFTY.withHolders(5);
+        fill(nodes.client("lost", LEASE, lost), five);
+        lost.kill();
+        nodes.advance(LEASE.multipliedBy(2));
+
+        List<CompletableFuture<Acquisition>> asked = IntStream.range(0, 5)
+                .mapToObj(i -> acquireAsync(nodes.client("new" + i, LEASE), five, Duration.ZERO))
+                .toList();
+        nodes.advance(LEASE.plusSeconds(5));
+
+        assertThat(held(asked)).hasSize(5);
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {2, 7, 50})
+    void noSlotStaysFreeWhileCallersWait(int holders) {
+        Lock lock = FIFTY.withHolders(holders);
+        List<Redlock> clients = List.of(nodes.client("a", LEASE), nodes.client("b", LEASE));
+        Random random = new Random(holders);
+        List<CompletableFuture<Acquisition>> asked = new ArrayList<>();
+        for (int i = 0; i < 150; i++) {
+            asked.add(acquireAsync(clients.get(random.nextInt(2)), lock, Duration.ofMinutes(5)));
+        }
+        for (int left = asked.size(); left > 0; ) {
+            nodes.advance(Duration.ofMillis(500));
+            List<Lease> held = new ArrayList<>(held(asked));
+            assertThat(held).hasSize(Math.min(holders, left));
+            Collections.shuffle(held, random);
+            List<Lease> done = held.subList(0, 1 + random.nextInt(held.size()));
+            done.forEach(Lease::release);
+            left -= done.size();
+        }
+    }
+
+    @Test
+    void watchedSlotsAreLimitedAndACallerBeyondTheLimitFindsAFreeOneAtItsTimeout() {
+        AtomicInteger watched = new AtomicInteger();
+        Redlock caller = nodes.client("caller", LEASE, new VirtualProcess(nodes), new RedlockObserver() {
+            @Override
+            public void joinedQueue(String lock) {
+                watched.incrementAndGet();
+            }
+        });
+        Redlock holder = nodes.client("holder", LEASE);
+        List<Lock> keys = IntStream.range(0, 60)
+                .mapToObj(i -> Lock.key("key" + i, LEASE).withHolders(50))
+                .toList();
+        List<List<Lease>> leases = keys.stream().map(key -> fill(holder, key)).toList();
+        List<CompletableFuture<Acquisition>> asked = keys.stream()
+                .map(key -> acquireAsync(caller, key, Duration.ofSeconds(2)))
+                .toList();
+        nodes.advance(Duration.ofSeconds(1));
+        assertThat(watched).hasValue(SlotWatchLimiter.MAX_WATCHED_SLOTS + 10);
+
+        leases.getLast().getFirst().release();
+        nodes.advance(Duration.ofSeconds(2));
+
+        assertThat(asked).allMatch(CompletableFuture::isDone);
+        assertThat(held(asked)).extracting(Lease::lock).containsExactly("key59");
     }
 
     @Test

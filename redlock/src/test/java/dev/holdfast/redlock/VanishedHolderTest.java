@@ -168,8 +168,9 @@ class VanishedHolderTest {
         nodes.server(2).beginGeneration();
         CompletableFuture<Acquisition> asked = watch("a");
         for (int i = 0; i < 29; i++) {
-            acquireAsync(nodes.client("b" + i, LONGEST), LOCK, Duration.ZERO);
+            CompletableFuture<Acquisition> other = acquireAsync(nodes.client("b" + i, LONGEST), LOCK, Duration.ZERO);
             nodes.advance(Duration.ofSeconds(1));
+            other.cancel(false);
         }
         assertThat(asked).isNotDone();
 

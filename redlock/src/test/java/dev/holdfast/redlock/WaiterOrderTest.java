@@ -63,6 +63,35 @@ class WaiterOrderTest {
         return candidate;
     }
 
+    @Test
+    void callerThatContinuesItsWaitKeepsItsPlace() {
+        Candidate holder = candidate("holder", 0);
+        List<Redlock> clients = List.of(nodes.client("a", LEASE), nodes.client("b", LEASE));
+        List<CompletableFuture<Acquisition>> results = new ArrayList<>();
+        for (int i = 0; i < 16; i++) {
+            boolean timesOut = i == 0 || i == 12; // The second one is not among the first four of its process.
+            results.add(AsyncAcquire.acquireAsync(clients.get(i % 2), LOCK, timesOut ? LEASE : Contender.FOREVER));
+            nodes.advance(MOMENT);
+        }
+        nodes.advance(LEASE);
+        for (int i : List.of(12, 0)) {
+            assertThat(results.get(i)).isDone();
+            results.set(i, new CompletableFuture<>());
+            clients.getFirst()
+                    .contend(LOCK, Contender.FOREVER, LEASE.plus(MOMENT.multipliedBy(16 - i)), results.get(i)::complete)
+                    .start();
+        }
+
+        Lease lease = holder.lease.join();
+        for (CompletableFuture<Acquisition> next : results) {
+            nodes.advance(MOMENT);
+            lease.release();
+            nodes.advance(MOMENT);
+            assertThat(next).as("waiter %d", results.indexOf(next)).isDone();
+            lease = ((Acquisition.Acquired) next.join()).lease();
+        }
+    }
+
     static LongStream seeds() {
         return LongStream.range(0, SampleSize.of(30, 1000));
     }

@@ -1,5 +1,6 @@
 package dev.holdfast.conformance;
 
+import io.vertx.core.json.JsonObject;
 import static dev.holdfast.conformance.LanguageClients.LONG_TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
@@ -164,7 +165,7 @@ class ModeTableCallsTest {
                 .replace("LOCK", lock("http", cell.column()))
                 .replace("KEY", owner(cell))
                 .split(" ", -1);
-        String body = cell.row().endsWith("LOCK/acquire") ? "{\"keys\": [\"a\", \"b\"]}" : "";
+        String body = bodyFor(cell, words[1]);
         HttpRequest request = HttpRequest.newBuilder(URI.create(pods.a.baseUrl() + words[1]))
                 .method(words[0], BodyPublishers.ofString(body))
                 .build();
@@ -184,6 +185,22 @@ class ModeTableCallsTest {
                         .matches(cell::isAdvisedBy, "has the advice");
             }
         }
+    }
+
+    private String bodyFor(Cell cell, String path) throws Exception {
+        String key = '"' + owner(cell) + '"';
+        if (cell.row().endsWith("/revoke") && cell.works()) {
+            HttpRequest acquire = HttpRequest.newBuilder(
+                            URI.create(pods.a.baseUrl() + path.replace("/revoke", "/acquire")))
+                    .POST(BodyPublishers.ofString("{\"keys\": [" + key + "], \"wait\": \"30s\"}"))
+                    .build();
+            long token = new JsonObject(http.send(acquire, BodyHandlers.ofString()).body()).getLong("fencingToken");
+            return "{\"key\": " + key + ", \"fencingToken\": " + token + "}";
+        }
+        if (cell.row().endsWith("several keys")) {
+            return "{\"keys\": [\"a\", \"b\"]}";
+        }
+        return cell.row().endsWith("LOCK/acquire") ? "{\"keys\": [" + key + "]}" : "";
     }
 
     /** A name that only this row uses, so that no row waits for the locks or keys of another. */

@@ -44,7 +44,7 @@ class ReadmeTest {
                     .toList();
             NodeSetAdmin.create(NodeSet.of("invoices", addresses.toArray(String[]::new)));
 
-            assertThat(run(programs.getFirst(), addresses)).matches("pays with token [1-9]\\d*");
+            assertThat(run(programs.getFirst(), addresses)).matches("books the invoice with token [1-9]\\d*");
             assertThat(run(programs.getLast(), addresses)).matches("leads with token [1-9]\\d*\nhas stopped");
         }
     }
@@ -55,21 +55,21 @@ class ReadmeTest {
         try (RedisCluster cluster = new RedisCluster(3, Duration.ofMinutes(1))) {
             compile(
                     cluster,
-                    "Pay",
+                    "Book",
                     inReadme(PROGRAMS)
                             .getFirst()
                             .replace("// your work", "if (IO.readln().equals(\"fail\")) throw new Exception();")
                             .replace("Duration.ofMinutes(3)", "Duration.parse(arguments[0])"));
 
-            Process slow = start("Pay", "PT1M");
+            Process slow = start("Book", "PT1M");
             long first = token(slow);
-            Process impatient = start("Pay", "PT" + LEASE.plusSeconds(1).toSeconds() + "S");
+            Process impatient = start("Book", "PT" + LEASE.plusSeconds(1).toSeconds() + "S");
             assertThat(finish(impatient, "")).as("a caller that waits in vain").isOne();
-            assertThat(impatient.inputReader(UTF_8).readLine()).contains("not paid");
-            Process frozen = start("Pay", "PT1M");
+            assertThat(impatient.inputReader(UTF_8).readLine()).contains("not booked");
+            Process frozen = start("Book", "PT1M");
             assertThat(finish(slow, "fail")).as("work that fails").isOne();
             long second = token(frozen);
-            Process successor = start("Pay", "PT1M");
+            Process successor = start("Book", "PT1M");
             Signals.send("STOP", frozen);
             long third = token(successor);
             Signals.send("CONT", frozen);

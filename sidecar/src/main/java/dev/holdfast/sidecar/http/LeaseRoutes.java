@@ -1,8 +1,5 @@
 package dev.holdfast.sidecar.http;
 
-import java.util.Collection;
-import java.util.stream.Stream;
-import dev.holdfast.sidecar.mutex.Mutex;
 import dev.holdfast.redlock.Lease.Renewal;
 import dev.holdfast.redlock.LeaseTiming;
 import dev.holdfast.sidecar.http.EventStream.State;
@@ -12,17 +9,20 @@ import dev.holdfast.sidecar.mutex.KeyLease;
 import dev.holdfast.sidecar.mutex.KeyLease.EndReason;
 import dev.holdfast.sidecar.mutex.KeyLease.ReleaseResult;
 import dev.holdfast.sidecar.mutex.KeyLeaseRegistry;
+import dev.holdfast.sidecar.mutex.Mutex;
 import dev.holdfast.sidecar.request.BadRequestException;
 import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
 import java.time.Duration;
 import java.time.temporal.ChronoUnit;
+import java.util.Collection;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**

@@ -119,8 +119,7 @@ record Locks(
         }
         String actual = shardsLocksByName.containsKey(name)
                 ? ShardRoutes.usageHint(name)
-                : "lock \"" + name + "\" has mode Mutex; acquire a key with POST /v1/locks/" + name
-                        + "/keys/KEY/acquire or GET …/hold";
+                : "lock \"" + name + "\" has mode Mutex; acquire a key with POST /v1/locks/" + name + "/acquire";
         return "this call needs a lock with mode: " + needed + ", but " + actual;
     }
 }

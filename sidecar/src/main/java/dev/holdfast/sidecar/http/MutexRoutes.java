@@ -1,6 +1,5 @@
 package dev.holdfast.sidecar.http;
 
-import java.util.function.Supplier;
 import dev.holdfast.contract.Sharing;
 import dev.holdfast.redlock.Acquisition;
 import dev.holdfast.redlock.Acquisition.Holder;
@@ -26,6 +25,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 
 /** The HTTP routes for the keys of Mutex locks: acquire a key, hold it while a stream is open, inspect or revoke it. */
 final class MutexRoutes {
@@ -58,9 +58,7 @@ final class MutexRoutes {
                 .post("/v1/locks/:lock/keys/:key/acquire", locks.withMutex(this::handleAcquireKeyInPath))
                 .post("/v1/locks/:lock/acquire", Call.MAX_BATCH_BODY_BYTES, locks.withMutex(this::handleAcquire))
                 .post("/v1/locks/:lock/revoke", Call.MAX_BATCH_BODY_BYTES, locks.withMutex(MutexRoutes::handleRevoke))
-                .get(
-                        "/v1/locks/:lock/keys/:key/hold",
-                        locks.withMutex(MutexRoutes::handleHold));
+                .get("/v1/locks/:lock/keys/:key/hold", locks.withMutex(MutexRoutes::handleHold));
     }
 
     private static Key keyFromPath(Call call) {
@@ -119,8 +117,8 @@ final class MutexRoutes {
         RequestParams.parseQuery(call);
         RequestParams body = RequestParams.parseBody(
                 call, "{\"key\":\"a\",\"fencingToken\":1798861119736594}", "key", "fencingToken");
-        Supplier<BadRequestException> incomplete =
-                () -> new BadRequestException("name the lease with both key and fencingToken; GET /v1/leases lists them");
+        Supplier<BadRequestException> incomplete = () ->
+                new BadRequestException("name the lease with both key and fencingToken; GET /v1/leases lists them");
         long token = body.optionalLong("fencingToken").orElseThrow(incomplete);
         mutex.revoke(new Key(body.optionalString("key").orElseThrow(incomplete)), token)
                 .ifPresentOrElse(
@@ -165,7 +163,9 @@ final class MutexRoutes {
                 body.optionalString("requestId").map(text -> IdempotencyCache.cacheKey(mutex.lockName(), keys, text));
         if (!body.optionalBoolean("hold").orElse(false)) {
             acquireOrCancel(call, mutex, body, keys, id, true);
-        } else if (keys.size() > 1 || id.isPresent() || body.optionalBoolean("autoRenew").isPresent()) {
+        } else if (keys.size() > 1
+                || id.isPresent()
+                || body.optionalBoolean("autoRenew").isPresent()) {
             throw new BadRequestException(
                     "hold keeps one key for as long as its stream is open; send one key, without autoRenew and requestId");
         } else {
@@ -182,8 +182,8 @@ final class MutexRoutes {
             boolean hasKeysInBody) {
         Caller caller = id.map(known -> new Caller(Caller.Kind.REQUEST, known.toHex()))
                 .orElse(Caller.IDENTIFIED_BY_LEASE_ID_ONLY);
-        Mutex.Request request =
-                parseRequest(call, body, mutex, body.optionalBoolean("autoRenew").orElse(false), caller);
+        Mutex.Request request = parseRequest(
+                call, body, mutex, body.optionalBoolean("autoRenew").orElse(false), caller);
         if (call.cancelsEarlierAcquire()) {
             handleCancel(call, mutex, request.options(), id);
         } else if (call.tryReserveWaitingCallCapacity()) {
@@ -267,7 +267,9 @@ final class MutexRoutes {
         }
         CompletableFuture<Outcome> outcome = handleOutcome(
                 call,
-                acquire.hasKeysInBody() ? mutex.acquireAll(acquire.keys(), acquire.request()) : mutex.acquire(acquire.keys().getFirst(), acquire.request()),
+                acquire.hasKeysInBody()
+                        ? mutex.acquireAll(acquire.keys(), acquire.request())
+                        : mutex.acquire(acquire.keys().getFirst(), acquire.request()),
                 lease -> respondWithLease(acquire, 201, lease),
                 refused -> call.reject(toProblem(refused, acquire)));
         acquire.id().ifPresent(known -> idempotencyCache.remember(known, acquireOptions, outcome, mutex::now));
@@ -287,8 +289,7 @@ final class MutexRoutes {
             call.whenReady(outcome.handle((known, _) -> Optional.ofNullable(known)), known -> {
                 switch (known.orElse(null)) {
                     case Outcome.Acquired(var lease)
-                    when !lease.whenReleasedUnacknowledged().isDone() ->
-                        respondWithLease(acquire, 200, lease);
+                    when !lease.whenReleasedUnacknowledged().isDone() -> respondWithLease(acquire, 200, lease);
                     case Outcome.Refused _,
                             Outcome.GroupRefused _,
                             Outcome.LimitReached _,

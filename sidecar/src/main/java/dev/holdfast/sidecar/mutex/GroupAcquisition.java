@@ -1,6 +1,5 @@
 package dev.holdfast.sidecar.mutex;
 
-import java.util.function.BiFunction;
 import dev.holdfast.redlock.Acquisition;
 import dev.holdfast.redlock.Contender;
 import dev.holdfast.redlock.Lease;
@@ -8,19 +7,17 @@ import dev.holdfast.redlock.Lease.Departure;
 import dev.holdfast.redlock.LeaseEvent;
 import dev.holdfast.redlock.Lock;
 import dev.holdfast.redlock.Redlock;
-import dev.holdfast.redlock.Tick;
-import dev.holdfast.sidecar.mutex.Mutex.AcquireOptions;
 import dev.holdfast.sidecar.mutex.Mutex.Outcome;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
-import java.util.Optional;
 import java.util.Queue;
 import java.util.SequencedMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.BiFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -150,9 +147,7 @@ final class GroupAcquisition {
         List<KeyLease> members = new ArrayList<>();
         for (KeyAcquisition keyAcquisition : keyAcquisitions) {
             keyAcquisition.keyLease = registrar.register(
-                    keyAcquisition.key,
-                    groupRef,
-                    Objects.requireNonNull(keyAcquisition.engineLease));
+                    keyAcquisition.key, groupRef, Objects.requireNonNull(keyAcquisition.engineLease));
             members.add(keyAcquisition.keyLease);
         }
         KeyGroup group = keyLeaseRegistry.addGroup(groupRef.id(), members);

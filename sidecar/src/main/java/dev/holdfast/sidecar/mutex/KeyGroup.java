@@ -113,7 +113,9 @@ public final class KeyGroup implements Grant {
 
     @Override
     public Optional<EndReason> endingReason() {
-        return members.stream().flatMap(member -> member.endingReason().stream()).findFirst();
+        return members.stream()
+                .flatMap(member -> member.endingReason().stream())
+                .findFirst();
     }
 
     @Override

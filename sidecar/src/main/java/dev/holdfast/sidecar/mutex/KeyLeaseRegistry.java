@@ -223,7 +223,8 @@ public final class KeyLeaseRegistry implements AutoCloseable {
      * Creates the initial state of a newly acquired key. A key without {@code autoRenew} needs no confirmation that the
      * caller has received the response, because it expires anyway unless the caller renews it.
      */
-    KeyResumeState newResumeState(AcquireOptions options, Caller caller, Duration leaseDuration, Optional<KeyResumeState.GroupRef> group) {
+    KeyResumeState newResumeState(
+            AcquireOptions options, Caller caller, Duration leaseDuration, Optional<KeyResumeState.GroupRef> group) {
         return new KeyResumeState(
                 newLeaseId(),
                 options,

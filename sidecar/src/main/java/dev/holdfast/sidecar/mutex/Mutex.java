@@ -1,7 +1,5 @@
 package dev.holdfast.sidecar.mutex;
 
-import java.util.Collections;
-import java.util.function.Supplier;
 import dev.holdfast.redlock.Acquisition;
 import dev.holdfast.redlock.Contender;
 import dev.holdfast.redlock.Lease;
@@ -14,6 +12,7 @@ import dev.holdfast.redlock.SavedLeases;
 import dev.holdfast.redlock.Tick;
 import dev.holdfast.sidecar.request.BadRequestException;
 import java.time.Duration;
+import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Optional;
@@ -21,6 +20,7 @@ import java.util.SequencedMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Function;
+import java.util.function.Supplier;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -169,8 +169,8 @@ public final class Mutex {
     /** Like {@link #acquire(Key, AcquireOptions, Caller)}, for a request that may continue an earlier one. */
     public CompletableFuture<Outcome> acquire(Key key, Request request) {
         AcquireOptions options = request.options();
-        boolean spansLeases =
-                request.caller().kind() == Caller.Kind.OWNER && options.leaseDuration().compareTo(maxLeaseDuration) > 0;
+        boolean spansLeases = request.caller().kind() == Caller.Kind.OWNER
+                && options.leaseDuration().compareTo(maxLeaseDuration) > 0;
         Lock keyLock = engineLockFor(key, spansLeases ? maxLeaseDuration : options.leaseDuration());
         BadRequestException.wrapValidation(() -> redlock.check(keyLock));
         if (keyLeaseRegistry.isStopping()) {

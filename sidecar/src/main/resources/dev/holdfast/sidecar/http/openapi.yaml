@@ -653,10 +653,10 @@ paths:
               description: The lease.
               schema: {type: string}
           content:
-            text/event-stream:
-              schema: {type: string}
             application/json:
               schema: {$ref: "#/components/schemas/AcquiredKeys"}
+            text/event-stream:
+              schema: {type: string}
         "201":
           description: You hold all keys.
           headers:

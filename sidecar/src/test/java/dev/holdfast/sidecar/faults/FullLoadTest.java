@@ -1,7 +1,12 @@
 package dev.holdfast.sidecar.faults;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
+import dev.holdfast.redlock.Acquisition;
+import dev.holdfast.redlock.Lease;
+import dev.holdfast.redlock.Lock;
+import dev.holdfast.redlock.Redlock;
 import dev.holdfast.redlock.redis.RedisCluster;
 import io.vertx.core.json.JsonObject;
 import java.io.BufferedInputStream;
@@ -13,6 +18,7 @@ import java.net.Socket;
 import java.net.SocketException;
 import java.net.URI;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -22,6 +28,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
 
 /** All limits of a sidecar at once, within the memory that the image's options allow. Beyond it, the process ends. */
 @Tag("slice-keys")
@@ -74,6 +81,62 @@ class FullLoadTest {
                 }
             } finally {
                 assertThat(sidecar.log()).doesNotContain("OutOf", "ERROR");
+            }
+        }
+    }
+
+    @Test
+    void keysWithTheMostHoldersFitToo(@TempDir Path directory) throws Exception {
+        int fullKeys = 60; // More than a sidecar watches all slots of.
+        try (RedisCluster cluster = new RedisCluster(3, LEASE);
+                Redlock other = cluster.client("pod-b")) {
+            Files.writeString(
+                    Files.createDirectory(directory.resolve("locks")).resolve("orders.json"),
+                    SidecarProcess.config(
+                                    "orders",
+                                    "Mutex",
+                                    LEASE,
+                                    cluster.set(),
+                                    cluster.set().nodes())
+                            .put("holders", Lock.MOST_HOLDERS)
+                            .encode());
+            List<Lease> leasesOfOther = new ArrayList<>();
+            for (int i = 0; i < fullKeys * Lock.MOST_HOLDERS; i++) {
+                Lock key =
+                        Lock.key("orders/%0256d".formatted(i % fullKeys), LEASE).withHolders(Lock.MOST_HOLDERS);
+                leasesOfOther.add(((Acquisition.Acquired) other.acquire(key, LEASE)).lease());
+            }
+            try (SidecarProcess sidecar = new SidecarProcess(
+                    "pod-a",
+                    "payments",
+                    LEASE,
+                    cluster.set(),
+                    cluster.set().nodes(),
+                    Map.of("HOLDFAST_CONFIG", directory.toString()),
+                    List.of("@" + Path.of("src/image/java.args").toAbsolutePath()))) {
+                sidecar.await(Duration.ofSeconds(40), state -> state.getBoolean("held"));
+                int port = URI.create(sidecar.baseUrl()).getPort();
+                try {
+                    List<Caller> waiting = new ArrayList<>();
+                    for (int i = 0; i < 1000; i++) {
+                        waiting.add(new Caller(connect(port, "")));
+                        waiting.getLast().send("POST", acquire(i % fullKeys), "{\"wait\":\"5m\",\"autoRenew\":true}");
+                    }
+                    Caller observer = new Caller(connect(port, ""));
+                    await().atMost(LEASE)
+                            .until(() -> observer.ask("GET", "/v1/leases", "").getJsonArray("waiting").stream()
+                                            .mapToInt(key -> ((JsonObject) key).getInteger("calls"))
+                                            .sum()
+                                    == waiting.size());
+
+                    leasesOfOther.forEach(Lease::release);
+
+                    for (Caller caller : waiting) {
+                        assertThat(caller.answer().getInteger("slot")).isNotNull();
+                    }
+                } finally {
+                    assertThat(sidecar.log()).doesNotContain("OutOf", "ERROR");
+                }
             }
         }
     }

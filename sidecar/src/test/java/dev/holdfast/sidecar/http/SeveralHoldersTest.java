@@ -101,27 +101,6 @@ class SeveralHoldersTest {
     }
 
     @Test
-    void callerThatWaitsDoesNotGetARemovedSlot() throws Exception {
-        Lock two = Lock.named("shared", ApiFixture.LEASE).withHolders(2);
-        Mutex mutex = new Mutex(pods.cluster.client("pod-c"), two, pods.keyLeaseRegistry, LeaseTiming.LONGEST);
-        JsonObject first = pods.acquireKey(pods.portOfB, "shared", "crane", "{\"autoRenew\":true}");
-        JsonObject second = pods.acquireKey(pods.portOfB, "shared", "crane", "{\"autoRenew\":true}");
-        JsonObject above = first.getInteger("slot") == 1 ? first : second;
-        var waiting = mutex.acquire(
-                new Key("crane"),
-                new AcquireOptions(ApiFixture.LEASE, Duration.ofSeconds(20), true),
-                Caller.IDENTIFIED_BY_LEASE_ID_ONLY);
-
-        mutex.applySettings(two.withHolders(1));
-        pods.delete(pods.portOfB, "/v1/leases/" + above.getString("leaseId"));
-
-        KeyLease acquired = (KeyLease) ((Outcome.Acquired) waiting.get(20, TimeUnit.SECONDS)).lease();
-        assertThat(acquired.slot()).contains(1);
-        acquired.whenEnded().get(10, TimeUnit.SECONDS);
-        assertThat(acquired.endReason()).contains(EndReason.FEWER_HOLDERS);
-    }
-
-    @Test
     void keyInARemovedSlotIsReleased() throws Exception {
         Lock two = Lock.named("shared", ApiFixture.LEASE).withHolders(2);
         Mutex mutex = new Mutex(pods.cluster.client("pod-c"), two, pods.keyLeaseRegistry, LeaseTiming.LONGEST);

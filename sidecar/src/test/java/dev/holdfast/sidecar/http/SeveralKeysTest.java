@@ -2,6 +2,7 @@ package dev.holdfast.sidecar.http;
 
 import static dev.holdfast.sidecar.http.ApiFixture.assertProblem;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import dev.holdfast.sidecar.mutex.Key;
 import dev.holdfast.sidecar.mutex.KeyGroup;
@@ -13,6 +14,7 @@ import java.util.Map;
 import java.util.Random;
 import java.util.Set;
 import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
@@ -153,6 +155,43 @@ class SeveralKeysTest {
     }
 
     @Test
+    void oneKeyInTheBodyHasTheOptionsOfAKeyInThePath() throws Exception {
+        String body = "{\"keys\":[\"a+b c\"],\"waitFor\":\"overdue\"}";
+        JsonObject bounded = new JsonObject(
+                pods.post(pods.portOfA, "/v1/locks/bounded/acquire", body).body());
+        assertThat(bounded.getLong("maxHoldMs")).isEqualTo(ApiFixture.MAX_HOLD.toMillis());
+        assertThat(bounded.getLong("fencingToken"))
+                .isEqualTo(bounded.getJsonObject("fencingTokens").getLong("a+b c"));
+
+        assertThat(pods.delete(pods.portOfA, path(bounded) + "?keepFor=1m").statusCode())
+                .isEqualTo(204);
+        JsonObject refusal = new JsonObject(pods.post(pods.portOfB, "/v1/locks/bounded/keys/a%2Bb%20c/acquire", "")
+                .body());
+        assertThat(refusal.getMap())
+                .containsKey("keptForMs")
+                .containsEntry("lock", "bounded")
+                .containsEntry("key", "a+b c");
+
+        JsonObject shared = new JsonObject(
+                pods.post(pods.portOfA, "/v1/locks/shared/acquire", body).body());
+        assertThat(shared.getInteger("slot")).isBetween(0, 1);
+    }
+
+    @Test
+    void keyInTheBodyCanBeHeldByAStreamThatSaysWhyItEnds() throws Exception {
+        CompletableFuture<HttpResponse<String>> stream =
+                pods.postAsync(pods.portOfA, ACQUIRE, "{\"keys\":[\"a\"],\"hold\":true}");
+        await().until(() -> pods.held().isPresent());
+
+        pods.post(
+                pods.portOfA,
+                "/v1/locks/orders/revoke",
+                "{\"key\":\"a\",\"fencingToken\":" + pods.held().orElseThrow().fencingToken() + "}");
+
+        assertThat(stream.get().body()).containsSubsequence("event: lost", "\"reason\":\"revoked\"");
+    }
+
+    @Test
     void orderIsThatOfTheStoredBytes() {
         assertThat(KeyGroup.inAcquisitionOrder(
                         Stream.of("a", "ä", "B", "!", " ").map(Key::new).toList()))
@@ -171,14 +210,18 @@ class SeveralKeysTest {
                 "1 to 16",
                 "{\"keys\":[\"\"]}",
                 "empty",
-                "{\"keys\":[\"a\"],\"waitFor\":\"vanished\"}",
+                "{\"keys\":[\"a\"],\"keepFor\":\"1m\"}",
                 "unknown field",
+                "{\"keys\":[\"a\",\"b\"],\"hold\":true}",
+                "send one key",
                 request("0s", List.of("abcdefghijklmnopq".split(""))),
                 "1 to 16");
         for (var mistake : mistakes.entrySet()) {
             assertProblem(pods.post(pods.portOfA, ACQUIRE, mistake.getKey()), 400, mistake.getValue());
         }
         assertProblem(
-                pods.post(pods.portOfA, "/v1/locks/shared/acquire", request("0s", List.of("a"))), 400, "holders: 1");
+                pods.post(pods.portOfA, "/v1/locks/shared/acquire", request("0s", List.of("a", "b"))),
+                400,
+                "holders: 1");
     }
 }

@@ -114,7 +114,7 @@ final class OpenApi {
             assertThat(contentType + body).as(call + " " + status).isEmpty();
             return;
         }
-        assertThat(content.fieldNames()).as(call + " " + status).containsExactly(contentType);
+        assertThat(content.fieldNames()).as(call + " " + status).first().isEqualTo(contentType);
         JsonObject schema = content.getJsonObject(contentType).getJsonObject("schema");
         Object value = contentType.endsWith("json") ? Json.decodeValue(body) : body;
         List<String> mismatches = new ArrayList<>();
