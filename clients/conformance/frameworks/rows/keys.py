@@ -92,18 +92,18 @@ import dev.holdfast.client.*;
 import java.time.*;
 
 public class Main {
-    interface Bank { void pay(String order, long token); }
+    interface Orders { void markShipped(String order, long token); }
     interface Database { void inTransaction(Runnable body); }
     interface Prices { void refresh(long token); }
     interface Reports { void write(long token); }
-    static long paidWith;
+    static long writtenWith;
 
     public static void main(String[] args) throws Exception {
         Instant due = Instant.EPOCH;
-        Bank bank = (order, token) -> paidWith = token;
+        Orders orders = (order, token) -> writtenWith = token;
         Database database = body -> {
             body.run();
-            Work.step("commit", paidWith);
+            Work.step("commit", writtenWith);
         };
         Prices prices = token -> Work.step("prices", token);
         Reports reports = token -> Work.step("report", token);
@@ -164,7 +164,7 @@ ROWS = [
         name="go-shutdown", files={"main.go": GO_SHUTDOWN}, command="./app", locks={"orders": MUTEX}, finishes_step=True
     ),
     row(Once, "go-once", go("client.Once", after="log.Print(hasRun)")),
-    row(Command, "java-key", java("bank.pay")),
+    row(Command, "java-key", java("orders.markShipped")),
     row(Command, "java-try", java("tryWithKey", after="System.exit(refreshed ? 0 : 1);")),
     row(Once, "java-once", java("holdfast.once")),
 ]

@@ -24,12 +24,13 @@ import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Stream;
 
 /** The conformance driver program for the Java client. The suite's README describes its protocol. */
-record JavaDriver(Holdfast client, String id, String kind, String lock, Duration maxWait, List<String> keys) {
+record JavaDriver(Holdfast client, CountDownLatch terminated, String id, String kind, String lock, Duration maxWait, List<String> keys) {
 
     public static void main(String[] arguments) {
         Holdfast client = Holdfast.connect();
         Map<String, Thread> threads = new ConcurrentHashMap<>();
-        Runtime.getRuntime().addShutdownHook(new Thread(() -> closeAndWait(client, threads.values())));
+        CountDownLatch terminated = new CountDownLatch(1);
+        Runtime.getRuntime().addShutdownHook(new Thread(() -> closeAndWait(client, terminated, threads.values())));
         new BufferedReader(new InputStreamReader(System.in, UTF_8)).lines().forEach(line -> {
             List<String> words = Stream.of(line.split(" "))
                     .map(word -> URLDecoder.decode(word, UTF_8))
@@ -39,6 +40,7 @@ record JavaDriver(Holdfast client, String id, String kind, String lock, Duration
             } else {
                 var call = new JavaDriver(
                         words.get(3).startsWith("fenced-") ? Holdfast.connect().exitOnOverrun(false) : client,
+ terminated,
                         words.get(0),
                         words.get(1),
                         words.get(2),
@@ -51,8 +53,9 @@ record JavaDriver(Holdfast client, String id, String kind, String lock, Duration
         Runtime.getRuntime().halt(0);
     }
 
-    private static void closeAndWait(Holdfast client, Collection<Thread> calls) {
+    private static void closeAndWait(Holdfast client, CountDownLatch terminated, Collection<Thread> calls) {
         client.close();
+        terminated.countDown();
         try {
             for (Thread call : calls) {
                 call.join();
@@ -148,7 +151,14 @@ record JavaDriver(Holdfast client, String id, String kind, String lock, Duration
                 }
                 case "busy" -> Thread.sleep(300);
                 case "nest" -> run("return");
-                default -> Thread.sleep(Long.MAX_VALUE);
+                default -> {
+                    if (behavior.startsWith("step-")) {
+                        terminated.await(); // The client does not interrupt the work of a key when it is closed.
+                        Thread.sleep(Long.parseLong(behavior.substring("step-".length())));
+                    } else {
+                        Thread.sleep(Long.MAX_VALUE);
+                    }
+                }
             }
         } catch (InterruptedException e) {
             if (behavior.equals("fail")) {

@@ -14,15 +14,20 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
+import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
+import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The client of a pod's Holdfast sidecar. It runs work in one pod at a time, among all pods that name the same lock.
@@ -44,18 +49,23 @@ public final class Holdfast implements AutoCloseable {
     private static final Duration MIN_TIME_LOCKED_AFTER_RELEASE = Duration.ofSeconds(1);
     private static final Duration MAX_TIME_LOCKED_AFTER_RELEASE = Duration.ofHours(24);
     static final Duration RETRY_DELAY = Duration.ofMillis(200);
+    private static final int MAX_KEYS_PER_CALL = 16;
 
     final TimeSource clock;
     final KeyQueues keyQueues;
     final PodKeyLimiter podKeyLimiter;
     private final Sidecar sidecar;
     private final ScheduledThreadPoolExecutor timer;
-    private final Map<String, Leader> leadersByLock = new ConcurrentHashMap<>();
-    private final Map<String, ShardedLock> shardedLocksByName = new ConcurrentHashMap<>();
-    private final Set<Lease> openLeases = ConcurrentHashMap.newKeySet();
-    private final List<KeyListener> keyListeners = new CopyOnWriteArrayList<>();
-    private volatile boolean isClosed;
-    private volatile boolean exitsOnOverrun = true;
+    private final Map<String, Leader> leadersByLock;
+    private final Map<String, ShardedLock> shardedLocksByName;
+    private final Set<Lease> openLeases;
+    private final Set<CompletableFuture<Response>> requestsToCancelOnClose;
+    private final AtomicReference<@Nullable ThreadTransactions> threadTransactions;
+    private final AtomicBoolean isClosed;
+    private final AtomicBoolean exitsOnOverrun;
+
+    /** The only state that a view from {@link #guardsRows} does not share. */
+    private final boolean guardsRows;
 
     Holdfast(Sidecar sidecar) {
         this(sidecar, TimeSource.SYSTEM);
@@ -72,6 +82,30 @@ public final class Holdfast implements AutoCloseable {
             return thread;
         });
         timer.setRemoveOnCancelPolicy(true);
+        leadersByLock = new ConcurrentHashMap<>();
+        shardedLocksByName = new ConcurrentHashMap<>();
+        openLeases = ConcurrentHashMap.newKeySet();
+        requestsToCancelOnClose = ConcurrentHashMap.newKeySet();
+        threadTransactions = new AtomicReference<>();
+        isClosed = new AtomicBoolean();
+        exitsOnOverrun = new AtomicBoolean(true);
+        guardsRows = true;
+    }
+
+    private Holdfast(Holdfast client, boolean guardsRows) {
+        sidecar = client.sidecar;
+        clock = client.clock;
+        keyQueues = client.keyQueues;
+        podKeyLimiter = client.podKeyLimiter;
+        timer = client.timer;
+        leadersByLock = client.leadersByLock;
+        shardedLocksByName = client.shardedLocksByName;
+        openLeases = client.openLeases;
+        requestsToCancelOnClose = client.requestsToCancelOnClose;
+        threadTransactions = client.threadTransactions;
+        isClosed = client.isClosed;
+        exitsOnOverrun = client.exitsOnOverrun;
+        this.guardsRows = guardsRows;
     }
 
     /**
@@ -104,35 +138,46 @@ public final class Holdfast implements AutoCloseable {
      * @return this client
      */
     public Holdfast exitOnOverrun(boolean exits) {
-        exitsOnOverrun = exits;
+        exitsOnOverrun.set(exits);
         return this;
     }
 
     boolean exitsOnOverrun() {
-        return exitsOnOverrun && !isInMemory();
+        return exitsOnOverrun.get() && !isInMemory();
+    }
+
+    /**
+     * Returns a view of this client, for calls whose keys do or do not guard database rows. By default they do, so with
+     * Spring Boot's starter, a key cannot end before the transaction of its thread. With false, the calls ignore
+     * transactions and JPA sessions. This client is unchanged, but closing the view closes it.
+     */
+    public Holdfast guardsRows(boolean guardsRows) {
+        return new Holdfast(this, guardsRows);
     }
 
     /**
      * Runs work while this process holds a key, and releases the key afterwards. The client renews the key until the
      * work ends. If the key is lost, the client interrupts the thread before another process can hold the key.
      *
-     * <p>Begin and commit transactions inside the work, because one that began earlier commits after the release.
+     * <p>Begin and commit transactions inside the work, because one that began earlier commits after the release. With
+     * Spring Boot's starter, this refuses to run in a writable transaction; see {@link #guardsRows}.
      *
      * @param lock a DistributedLock of mode Mutex, which this pod names
      * @param key any text that is not empty, such as the id of an order. If it is too long for the sidecar, the client
      *     uses {@code sha256:} and the SHA-256 of its UTF-8 bytes in hex.
-     * @param wait how long to wait while another process holds the key. With zero, this returns when that process
+     * @param wait how long to wait for a live holder. If the holder's renewal is overdue by then, the call waits for up
+     *     to one more lease and the lock's {@code lockDelay}, and takes the key. With zero, this returns when that process
      *     renews the key, which takes up to a third of its lease. If that process releases the key or has crashed, this
      *     call takes it. So it does not skip a job that runs elsewhere; {@link #tryWithKey} and {@link #once} do.
      * @return whether the work has run; false if another process held the key the whole time
      * @throws LeaseLostException if the key was lost before the work had ended
      * @throws HoldfastException if the sidecar rejected the call, or did not respond
-     * @throws IllegalStateException if this thread already runs work for the key, so that it would wait for itself
+     * @throws IllegalStateException if this thread already runs work for the key, even on a lock with several holders, or
+     *     is in a writable transaction
      */
     public <E extends Exception> boolean withKey(String lock, String key, Duration wait, Work<E> work)
             throws E, InterruptedException {
-        rejectReentrantCall(lock, KeyNames.hashIfTooLong(key));
-        return runIfAcquired(acquire(lock, key, wait), work);
+        return runIfAcquired(acquire(newCallForWork(lock, key), lock, key, wait), work);
     }
 
     /**
@@ -142,21 +187,21 @@ public final class Holdfast implements AutoCloseable {
      */
     public <E extends Exception> boolean tryWithKey(String lock, String key, Work<E> work)
             throws E, InterruptedException {
-        rejectReentrantCall(lock, KeyNames.hashIfTooLong(key));
-        return runIfAcquired(tryAcquire(lock, key), work);
+        return runIfAcquired(newCallForWork(lock, key).tryAcquire(), work);
     }
 
     /**
-     * Like {@link #withKey}, but with a hard timeout, which also applies while the sidecar is unavailable and during
-     * {@code lockDelay}. It can take 2.5 seconds to detect a frozen sidecar.
+     * Like {@link #withKey}, but with a hard timeout, which also applies while the sidecar is unavailable, while it takes over
+     * from a crashed holder, and during {@code lockDelay}. So false does not prove that the holder is alive. The sidecar
+     * completes the takeover in the background, which frees the key for a later call. It can take 2.5 seconds to detect a
+     * frozen sidecar.
      *
      * @param timeout with zero, this waits only for a holder that has crashed, like {@link #tryWithKey(String, String,
      *     Work)}
      */
     public <E extends Exception> boolean tryWithKey(String lock, String key, Duration timeout, Work<E> work)
             throws E, InterruptedException {
-        rejectReentrantCall(lock, KeyNames.hashIfTooLong(key));
-        return runIfAcquired(tryAcquire(lock, key, timeout), work);
+        return runIfAcquired(newCallForWork(lock, key).tryAcquire(timeout), work);
     }
 
     private static <E extends Exception> boolean runIfAcquired(Optional<Lease> acquired, Work<E> work) throws E {
@@ -175,8 +220,7 @@ public final class Holdfast implements AutoCloseable {
      *
      * @param lock a DistributedLock of mode Mutex with one holder for each key
      * @param keys from 1 to 16 different keys
-     * @param wait the total wait for all keys. To get the keys of a process that has crashed, wait for longer than a
-     *     lease.
+     * @param wait the total wait for live holders of the keys
      * @return whether the work has run; false if another process held one of the keys
      * @throws LeaseLostException if a key was lost before the work had ended
      * @throws HoldfastException if the sidecar rejected the call, or did not respond
@@ -187,7 +231,14 @@ public final class Holdfast implements AutoCloseable {
             throws E, InterruptedException {
         List<String> normalized =
                 keys.stream().map(KeyNames::hashIfTooLong).distinct().toList();
-        normalized.forEach(key -> rejectReentrantCall(lock, key));
+        if (normalized.isEmpty() || normalized.size() > MAX_KEYS_PER_CALL) {
+            throw new HoldfastException(
+                    "the request names " + normalized.size() + " keys; allowed: 1 to " + MAX_KEYS_PER_CALL + " (lock "
+                            + Quoting.quote(lock) + ")",
+                    null);
+        }
+        normalized.forEach(key -> rejectNestedCall(lock, key));
+        rejectOpenTransaction(lock, normalized);
         Optional<Lease> acquired = new KeyCall(
                         this,
                         sidecar,
@@ -201,23 +252,69 @@ public final class Holdfast implements AutoCloseable {
         }
         try (Lease all = acquired.get()) {
             Map<String, Lease> leases = new LinkedHashMap<>();
-            keys.forEach(key -> leases.put(
-                    key,
-                    all.newSingleKeyLease(
-                            KeyNames.hashIfTooLong(key), KeyNames.fenceName(lock, KeyNames.hashIfTooLong(key)))));
+            keys.forEach(key -> leases.put(key, all.newSingleKeyLease(lock, KeyNames.hashIfTooLong(key))));
             all.run(held -> work.run(leases));
         }
         return true;
     }
 
-    private void rejectReentrantCall(String lock, String key) {
-        String name = KeyNames.fenceName(lock, key);
+    /**
+     * Refuses a call that would certainly wait for its own thread. A lease without a callback is no such evidence,
+     * because the thread may have passed it on.
+     */
+    private void rejectNestedCall(String lock, String key) {
         for (Lease lease : openLeases) {
-            if (lease.wouldDeadlockCurrentThread(name)) {
-                throw new IllegalStateException("this thread already holds " + name
-                        + ", and would wait for itself; pass the lease to the inner work");
+            boolean awaitsCommit = lease.awaitsCommitOfCurrentThread();
+            if ((awaitsCommit || lease.isWorkOnCurrentThread()) && lease.hasKey(KeyNames.fenceName(lock, key))) {
+                throw new IllegalStateException("this thread already holds " + Quoting.describeKeys(lock, List.of(key))
+                        + (awaitsCommit
+                                ? " until its transaction ends; acquire the key once, before the transaction begins"
+                                : ", and a nested call would wait for itself; pass the lease to the inner work"));
             }
         }
+    }
+
+    private void rejectOpenTransaction(String lock, List<String> keys) throws InterruptedException {
+        ThreadTransactions transactions = threadTransactions.get();
+        if (guardsRows && transactions != null && transactions.isOpen() && !allowsSeveralHolders(lock, keys.get(0))) {
+            throw new IllegalStateException(Quoting.describeKeys(lock, keys)
+                    + " would be released before the open transaction commits, so an update could be lost; begin the"
+                    + " transaction inside the work, or write @Locked on the @Transactional method. If the key guards no"
+                    + " rows, make the call on holdfast.guardsRows(false)");
+        }
+    }
+
+    /**
+     * Queries the sidecar whether a key can have several holders.
+     *
+     * @throws HoldfastException if the sidecar rejected the query, or did not respond
+     * @hidden Only for Holdfast's starter for Spring Boot.
+     */
+    public boolean allowsSeveralHolders(String lock, String key) throws InterruptedException {
+        String normalized = KeyNames.hashIfTooLong(key);
+        try {
+            return sendWithRetries(
+                            lock,
+                            () -> sidecar.inspectKey(lock, normalized),
+                            DEFAULT_RETRY_TIMEOUT,
+                            () -> RETRY_DELAY,
+                            CompletableFuture::get,
+                            this::isClosedForCurrentThread)
+                    .response()
+                    .equals(new Response.KeyState(true));
+        } catch (HoldfastException e) {
+            throw e.about(Quoting.describeKeys(lock, List.of(normalized)));
+        }
+    }
+
+    /**
+     * Returns whether any thread holds a key through this client.
+     *
+     * @hidden Only for Holdfast's starter for Spring Boot.
+     */
+    public boolean holds(String lock, String key) {
+        String name = KeyNames.fenceName(lock, KeyNames.hashIfTooLong(key));
+        return openLeases.stream().anyMatch(lease -> lease.hasKey(name));
     }
 
     boolean currentThreadHoldsAnyKey() {
@@ -232,25 +329,53 @@ public final class Holdfast implements AutoCloseable {
      * @param wait as for {@link #withKey}
      * @return a lease that you must close; empty if another process held the key the whole time
      * @throws HoldfastException if the sidecar rejected the call, or did not respond
+     * @throws IllegalStateException if this thread runs work for the key, as in {@link #withKey}
      */
     public Optional<Lease> acquire(String lock, String key, Duration wait) throws InterruptedException {
-        return wait.isZero()
-                ? newKeyCall(lock, key).acquireUnlessHolderRenews()
-                : newKeyCall(lock, key).acquire(wait);
+        return forgetWhenLost(acquire(newKeyCall(lock, key), lock, key, wait));
+    }
+
+    private Optional<Lease> acquire(KeyCall call, String lock, String key, Duration wait) throws InterruptedException {
+        Optional<Lease> acquired = wait.isZero() ? call.acquireUnlessHolderRenews() : call.acquire(wait);
+        if (acquired.isEmpty()) {
+            String normalized = KeyNames.hashIfTooLong(key);
+            String name = KeyNames.fenceName(lock, normalized);
+            if (openLeases.stream().anyMatch(lease -> lease.isKeyHeldByCurrentThread() && lease.hasKey(name))) {
+                LOG.log(
+                        Level.WARNING,
+                        "{0} is held by a lease that this thread has acquired; if this call is nested, it has waited for itself",
+                        Quoting.describeKeys(lock, List.of(normalized)));
+            }
+        }
+        return acquired;
+    }
+
+    /** Stops tracking a lease without a callback once it is lost, because the application may never close it. */
+    private Optional<Lease> forgetWhenLost(Optional<Lease> acquired) {
+        acquired.ifPresent(lease -> lease.runWhenClosedOrLost(() -> openLeases.remove(lease)));
+        return acquired;
     }
 
     /** Like {@link #acquire}, but waits as {@link #tryWithKey(String, String, Work)} does. */
     public Optional<Lease> tryAcquire(String lock, String key) throws InterruptedException {
-        return newKeyCall(lock, key).tryAcquire();
+        return forgetWhenLost(newKeyCall(lock, key).tryAcquire());
     }
 
     /** Like {@link #acquire}, but waits as {@link #tryWithKey(String, String, Duration, Work)} does. */
     public Optional<Lease> tryAcquire(String lock, String key, Duration timeout) throws InterruptedException {
-        return newKeyCall(lock, key).tryAcquire(timeout);
+        return forgetWhenLost(newKeyCall(lock, key).tryAcquire(timeout));
+    }
+
+    /** Creates a call whose key is released when its work returns, and so before any transaction that is open now. */
+    private KeyCall newCallForWork(String lock, String key) throws InterruptedException {
+        KeyCall call = newKeyCall(lock, key);
+        rejectOpenTransaction(lock, List.of(KeyNames.hashIfTooLong(key)));
+        return call;
     }
 
     private KeyCall newKeyCall(String lock, String key) {
         String normalized = KeyNames.hashIfTooLong(key);
+        rejectNestedCall(lock, normalized);
         return new KeyCall(
                 this,
                 sidecar,
@@ -293,25 +418,26 @@ public final class Holdfast implements AutoCloseable {
     public <E extends Exception> boolean once(String lock, String key, Duration keepFor, Work<E> work)
             throws E, InterruptedException {
         validateKeepFor(keepFor);
-        rejectReentrantCall(lock, KeyNames.hashIfTooLong(key));
+        KeyCall call = newCallForWork(lock, key);
         while (true) {
-            QueuedCall.Result result = newKeyCall(lock, key).acquireInOneAttemptUnlessHolderRenews();
+            QueuedCall.Result result = call.acquireInOneAttemptUnlessHolderRenews();
             Optional<Lease> acquired = result.lease();
             if (acquired.isPresent()) {
                 try (Lease lease = acquired.get()) {
                     if (lease.allowsSeveralHolders()) {
                         throw new HoldfastException(
-                                "once needs a lock with holders: 1, but " + lock + " allows several holders, so the"
-                                        + " work could run in several pods; give the work a separate lock",
-                                null);
+                                        "once needs a lock with holders: 1, but " + lock
+                                                + " allows several holders, so the"
+                                                + " work could run in several pods; give the work a separate lock",
+                                        null)
+                                .about(Quoting.describeKeys(lock, List.of(key)));
                     }
                     lease.run(work);
                     if (!lease.release(keepFor)) {
                         LOG.log(
                                 Level.WARNING,
-                                "{0} of {1} is done, but the sidecar did not save that, so it may run again",
-                                key,
-                                lock);
+                                "{0} is done, but the sidecar did not save that, so it may run again",
+                                Quoting.describeKeys(lock, List.of(key)));
                     }
                 }
                 return true;
@@ -372,27 +498,54 @@ public final class Holdfast implements AutoCloseable {
         return !(sidecar instanceof HttpSidecar);
     }
 
-    /** Adds a listener for all keys that this client acquires from now on. */
-    public void addKeyListener(KeyListener listener) {
-        keyListeners.add(listener);
+    /**
+     * Lets this client see the transactions of the threads that call it.
+     *
+     * @hidden Only for Holdfast's starter for Spring Boot.
+     */
+    public void setThreadTransactions(ThreadTransactions transactions) {
+        threadTransactions.set(transactions);
     }
 
-    void notifyKeyListeners(Lease lease) {
-        if (!keyListeners.isEmpty()) {
-            lease.setBeforeReleaseAction(() -> keyListeners.forEach(listener -> listener.releasing(lease)));
-            keyListeners.forEach(listener -> listener.acquired(lease));
+    void joinThreadTransactions(Lease lease) {
+        ThreadTransactions transactions = threadTransactions.get();
+        if (transactions == null || !guardsRows || lease.allowsSeveralHolders()) {
+            return;
         }
+        try {
+            transactions.keyAcquired(lease);
+        } catch (RuntimeException | Error e) {
+            lease.close();
+            throw e;
+        }
+        lease.delayReleaseUntilCommitIn(transactions);
     }
 
     /**
-     * Closes the client, and interrupts all work that runs under its leases. Each lease is still renewed until its work
-     * has ended, and is then released.
+     * Returns a stage that completes when the callbacks that other threads now run under keys have ended, and their keys
+     * are released.
+     *
+     * @hidden Only for Holdfast's starter for Spring Boot.
+     */
+    public CompletionStage<Void> whenWorkUnderKeysHasEnded() {
+        return CompletableFuture.allOf(openLeases.stream()
+                .filter(lease -> lease.isKey() && lease.isWorkOnOtherThread())
+                .map(Lease::releaseEnded)
+                .toArray(CompletableFuture<?>[]::new));
+    }
+
+    /**
+     * Closes the client, and returns without waiting. The work of leaders and shards is interrupted, and keeps its lock
+     * until it has ended. Work that holds a key continues: the key is renewed until it is released, and the thread that
+     * has acquired it can acquire other keys. All other calls for keys, also waiting ones, throw
+     * {@link HoldfastException}.
      */
     @Override
     public void close() {
-        // Set isClosed first, so that a concurrently acquired lease is also told to stop: it is either in openLeases
-        // already, or newLease sees the flag.
-        isClosed = true;
+        // Set isClosed first, so that a concurrent lease or request is also ended: it is either in its set already, or
+        // sees the flag after it was added.
+        isClosed.set(true);
+        requestsToCancelOnClose.forEach(request -> request.cancel(true));
         openLeases.forEach(Lease::notifyClientClosed);
         leadersByLock.values().forEach(Leader::wakeWorkerToPollNow);
         shardedLocksByName.values().forEach(ShardedLock::wakeWorkerToPollNow);
@@ -402,7 +555,28 @@ public final class Holdfast implements AutoCloseable {
     }
 
     boolean isClosed() {
-        return isClosed;
+        return isClosed.get();
+    }
+
+    /** Returns whether this thread may no longer acquire keys. A thread that holds one may, to finish its work. */
+    boolean isClosedForCurrentThread() {
+        return isClosed() && !currentThreadHoldsAnyKey();
+    }
+
+    /** Lets {@link #close} cancel an acquire request of this thread, unless the thread holds a key. */
+    CompletableFuture<Response> cancelOnClose(CompletableFuture<Response> request) {
+        if (!currentThreadHoldsAnyKey()) {
+            requestsToCancelOnClose.add(request);
+            request.whenComplete((response, failure) -> requestsToCancelOnClose.remove(request));
+            if (isClosed()) {
+                request.cancel(true);
+            }
+        }
+        return request;
+    }
+
+    static HoldfastException closedError() {
+        return new HoldfastException("this client was closed", null);
     }
 
     /**
@@ -425,7 +599,8 @@ public final class Holdfast implements AutoCloseable {
     /** Retries a request until the sidecar responds, for ten seconds at most. */
     TimestampedResponse sendWithRetries(String lock, Supplier<CompletableFuture<Response>> request)
             throws InterruptedException {
-        return sendWithRetries(lock, request, DEFAULT_RETRY_TIMEOUT, () -> RETRY_DELAY, CompletableFuture::get);
+        return sendWithRetries(
+                lock, request, DEFAULT_RETRY_TIMEOUT, () -> RETRY_DELAY, CompletableFuture::get, this::isClosed);
     }
 
     /** A strategy for blocking until the response to one request has arrived. */
@@ -446,15 +621,16 @@ public final class Holdfast implements AutoCloseable {
             Supplier<CompletableFuture<Response>> request,
             Duration retryTimeout,
             Supplier<Duration> retryDelay,
-            ResponseAwaiter awaiter)
+            ResponseAwaiter awaiter,
+            BooleanSupplier isClosedForCaller)
             throws InterruptedException {
         if (lock.isEmpty()) {
             throw new HoldfastException("the name of the lock is empty; name a DistributedLock of this pod", null);
         }
         long startedAtNanos = clock.nanoTime();
         while (true) {
-            if (isClosed()) {
-                throw new HoldfastException("this client was closed", null);
+            if (isClosedForCaller.getAsBoolean()) {
+                throw closedError();
             }
             long sentAtNanos = clock.nanoTime();
             CompletableFuture<Response> call = request.get();
@@ -471,6 +647,9 @@ public final class Holdfast implements AutoCloseable {
                 throw e;
             } catch (ExecutionException e) {
                 Throwable cause = Objects.requireNonNull(e.getCause());
+                if (cause instanceof CancellationException cancelled) {
+                    throw cancelled;
+                }
                 Duration elapsed = Duration.ofNanos(clock.nanoTime() - startedAtNanos);
                 boolean isRetryable = cause instanceof IOException;
                 if (!isRetryable || (elapsed.compareTo(retryTimeout) > 0 && elapsed.compareTo(RETRY_DELAY) > 0)) {
@@ -482,8 +661,15 @@ public final class Holdfast implements AutoCloseable {
     }
 
     /** Creates the lease of one or several keys, and starts to renew it. */
-    Lease newRenewingLease(String lock, String name, Held held, long sentAtNanos) {
-        Lease lease = newLease(name, held, sentAtNanos, keepFor -> sidecar.release(lock, held, keepFor));
+    Lease newRenewingLease(String lock, String name, String description, Held held, long sentAtNanos) {
+        Lease lease = new Lease(
+                name,
+                description,
+                held,
+                sentAtNanos,
+                keepFor -> sidecar.release(lock, held, keepFor),
+                timer,
+                openLeases);
         lease.startRenewing(sidecar, lock);
         return lease;
     }
@@ -493,8 +679,8 @@ public final class Holdfast implements AutoCloseable {
      * the lock extends it.
      */
     Lease newLease(String name, Held held, long sentAtNanos, Function<Duration, CompletableFuture<Response>> releaser) {
-        Lease lease = new Lease(name, held, sentAtNanos, releaser, timer, openLeases);
-        if (isClosed) {
+        Lease lease = new Lease(name, name, held, sentAtNanos, releaser, timer, openLeases);
+        if (isClosed()) {
             lease.notifyClientClosed();
         }
         return lease;

@@ -8,4 +8,11 @@ public class HoldfastException extends RuntimeException {
     HoldfastException(String message, @Nullable Throwable cause) {
         super(message, cause);
     }
+
+    /** Returns the same error with a message that names its subject, such as a key. */
+    HoldfastException about(String subject) {
+        HoldfastException named = new HoldfastException(getMessage() + " (" + subject + ")", getCause());
+        named.setStackTrace(getStackTrace());
+        return named;
+    }
 }

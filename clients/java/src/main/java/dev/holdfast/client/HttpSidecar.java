@@ -4,7 +4,6 @@ import dev.holdfast.client.JsonReader.Value;
 import dev.holdfast.client.Sidecar.Response;
 import dev.holdfast.client.Sidecar.Response.AssignedShard;
 import dev.holdfast.client.Sidecar.Response.Held;
-import dev.holdfast.client.Sidecar.Response.LeaseEnded;
 import dev.holdfast.client.Sidecar.Response.NotHeld;
 import dev.holdfast.client.Sidecar.Response.ShardAssignment;
 import dev.holdfast.client.Sidecar.WaitOptions;
@@ -159,7 +158,7 @@ final class HttpSidecar implements Sidecar {
 
     @Override
     public CompletableFuture<Response> acquireAll(String lock, List<String> keys, WaitOptions waitOptions) {
-        String list = keys.stream().map(HttpSidecar::toJsonString).collect(Collectors.joining(","));
+        String list = keys.stream().map(Quoting::quote).collect(Collectors.joining(","));
         return acquire(
                 lock,
                 newPostRequest(
@@ -178,8 +177,7 @@ final class HttpSidecar implements Sidecar {
     private CompletableFuture<Response> acquire(String lock, HttpRequest.Builder request, WaitOptions waitOptions) {
         // The HTTP timeout must allow for a crashed holder: the sidecar then waits for that holder's lease to expire
         // and for lockDelay to pass, even if the caller's wait is shorter.
-        Duration waiting = (waitOptions.hasWaitForCondition() ? MAX_LEASE_OR_LOCK_DELAY : waitOptions.maxWait())
-                .plus(MAX_LEASE_OR_LOCK_DELAY);
+        Duration waiting = waitOptions.maxWait().plus(MAX_LEASE_OR_LOCK_DELAY.multipliedBy(2));
         ResponseParser<Response> responseParser = (status, body) -> switch (status) {
             case 200, 201 -> parseHeld(body);
             case 204 -> waitOptions.isCancellation() ? new NotHeld("cancelled", false) : null;
@@ -190,6 +188,9 @@ final class HttpSidecar implements Sidecar {
         request.header("Holdfast-Pid", Long.toString(ProcessHandle.current().pid()));
         if (waitOptions.isCancellation()) {
             request.header("Holdfast-Cancel", "true");
+        } else if (!waitOptions.waited().isZero()) {
+            request.header(
+                    "Holdfast-Waited-Ms", Long.toString(waitOptions.waited().toMillis()));
         }
         return sendAsync(request.timeout(waiting.plus(REQUEST_TIMEOUT)), responseParser, late -> {
             if (late instanceof Held held) {
@@ -264,9 +265,16 @@ final class HttpSidecar implements Sidecar {
                 newPostRequest("/v1/leases/" + held.leaseId() + "/renew", "{}").timeout(REQUEST_TIMEOUT),
                 (status, body) -> switch (status) {
                     case 200 -> parseHeld(body);
-                    case 404, 410 -> new NotHeld(body.text("detail"), false);
+                    case 404, 410 -> parseNotHeld(body);
                     default -> null;
                 });
+    }
+
+    @Override
+    public CompletableFuture<Response> inspectKey(String lock, String key) {
+        return sendAsync(
+                newRequest(lockPath(lock) + "/keys/" + urlEncode(key)).timeout(REQUEST_TIMEOUT),
+                (status, body) -> status == 200 ? new Response.KeyState(body.has("slots")) : null);
     }
 
     @Override
@@ -274,7 +282,7 @@ final class HttpSidecar implements Sidecar {
         return sendAsync(
                 newRequest("/v1/leases/" + held.leaseId()).timeout(REQUEST_TIMEOUT), (status, body) -> switch (status) {
                     case 200 -> parseHeld(body);
-                    case 404, 410 -> parseLeaseEnded(body);
+                    case 404, 410 -> parseNotHeld(body);
                     default -> null;
                 });
     }
@@ -522,20 +530,21 @@ final class HttpSidecar implements Sidecar {
                 json.text("handingOver").equals("true"),
                 json.has("slot"),
                 tokens.fields().keySet().stream().collect(Collectors.toMap(key -> key, tokens::number)),
-                Duration.ofMillis(json.number("maxHoldMs")));
+                Duration.ofMillis(json.number("maxHoldMs")),
+                parseEnding(json.text("ending")));
     }
 
-    private static LeaseEnded parseLeaseEnded(Value json) {
-        return new LeaseEnded(
-                switch (json.text("reason")) {
-                    case "max-hold" -> LeaseEnded.Reason.MAX_HOLD;
-                    case "" -> LeaseEnded.Reason.UNKNOWN;
-                    default -> LeaseEnded.Reason.OTHER;
-                });
+    private static Ending parseEnding(String word) {
+        return switch (word) {
+            case "" -> Ending.NONE;
+            case "max-hold" -> Ending.MAX_HOLD;
+            case "revoked" -> Ending.REVOKED;
+            default -> Ending.OTHER;
+        };
     }
 
     private static NotHeld parseNotHeld(Value json) {
-        return new NotHeld(json.text("detail"), json.number("keptForMs") > 0);
+        return new NotHeld(json.text("detail"), json.number("keptForMs") > 0, parseEnding(json.text("reason")));
     }
 
     private static ShardAssignment parseShardAssignment(Value json) {
@@ -558,13 +567,5 @@ final class HttpSidecar implements Sidecar {
 
     private static String urlEncode(String text) {
         return URLEncoder.encode(text, StandardCharsets.UTF_8).replace("+", "%20");
-    }
-
-    static String toJsonString(String text) {
-        return text.chars()
-                .mapToObj(each -> each < ' ' || each == '"' || each == '\\'
-                        ? "\\u%04x".formatted(each)
-                        : String.valueOf((char) each))
-                .collect(Collectors.joining("", "\"", "\""));
     }
 }

@@ -9,7 +9,8 @@ import dev.holdfast.client.Sidecar.WaitOptions;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
-import java.util.ArrayDeque;
+import java.util.Comparator;
+import java.util.PriorityQueue;
 import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
@@ -21,7 +22,8 @@ import org.jspecify.annotations.Nullable;
  */
 final class InMemoryLock {
 
-    private final Queue<Waiter> waiters = new ArrayDeque<>();
+    private final Queue<Waiter> waiters = new PriorityQueue<>(Comparator.comparingLong(
+            waiter -> waiter.waitingSinceNanos() - waiter.options().waited().toNanos()));
     private volatile Runnable handOverListener = () -> {};
     private @Nullable Held currentGrant;
 
@@ -47,6 +49,7 @@ final class InMemoryLock {
      */
     synchronized CompletableFuture<Response> acquire(String leaseId, WaitOptions waitOptions) {
         CompletableFuture<Response> answer = new CompletableFuture<>();
+        waiters.removeIf(waiter -> waiter.responseFuture().isDone());
         waiters.add(new Waiter(leaseId, waitOptions, System.nanoTime(), answer));
         grantToNextWaiter();
         NotHeld refusal = new NotHeld("another pod holds it", isBlockedByKeepFor());

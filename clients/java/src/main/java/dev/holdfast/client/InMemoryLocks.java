@@ -33,7 +33,6 @@ public final class InMemoryLocks {
     private static final Duration LONG_POLL_TIMEOUT = Duration.ofSeconds(30);
 
     private static final Logger LOG = System.getLogger(InMemoryLocks.class.getName());
-    private static final int MAX_KEYS_PER_CALL = 16;
 
     /**
      * For each lock, whether it was first used for a leader rather than for keys. The client logs a warning if a lock
@@ -120,10 +119,6 @@ public final class InMemoryLocks {
 
         @Override
         public CompletableFuture<Response> acquireAll(String lock, List<String> keys, WaitOptions waitOptions) {
-            if (keys.isEmpty() || keys.size() > MAX_KEYS_PER_CALL) {
-                throw new HoldfastException(
-                        "the request names " + keys.size() + " keys; allowed: 1 to " + MAX_KEYS_PER_CALL, null);
-            }
             CompletableFuture<Response> all = new CompletableFuture<>();
             acquireRemainingKeys(
                     lock, keys.stream().sorted().toList(), new HashMap<>(), waitOptions, System.nanoTime(), all);
@@ -140,12 +135,24 @@ public final class InMemoryLocks {
             Duration waited = Duration.ofNanos(System.nanoTime() - startedAtNanos);
             if (tokens.size() == keys.size()) {
                 all.complete(new Held(
-                        waitOptions.requestId(), 0, 0, waited, LEASE_DURATION, false, false, tokens, Duration.ZERO));
+                        waitOptions.requestId(),
+                        0,
+                        0,
+                        waited,
+                        LEASE_DURATION,
+                        false,
+                        false,
+                        tokens,
+                        Duration.ZERO,
+                        Ending.NONE));
                 return;
             }
             String key = keys.get(tokens.size());
             CompletableFuture<Response> next = lockFor(lock, key)
-                    .acquire(key, WaitOptions.atMost(waitOptions.maxWait().minus(waited)));
+                    .acquire(
+                            key,
+                            WaitOptions.atMost(waitOptions.maxWait().minus(waited))
+                                    .afterWaiting(waitOptions.waited()));
             all.whenComplete((response, failure) -> {
                 if (!(response instanceof Held) && !next.cancel(false) && next.join() instanceof Held held) {
                     release(lock, held, Duration.ZERO);

@@ -3,6 +3,7 @@ package dev.holdfast.client;
 import dev.holdfast.client.Holdfast.TimestampedResponse;
 import dev.holdfast.client.KeyQueues.QueueKind;
 import dev.holdfast.client.KeyQueues.TimestampedRefusal;
+import dev.holdfast.client.QueuedCall.AcquireAttempt;
 import dev.holdfast.client.QueuedCall.Result;
 import dev.holdfast.client.Sidecar.Response;
 import dev.holdfast.client.Sidecar.Response.Held;
@@ -12,6 +13,8 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
@@ -51,10 +54,12 @@ final class KeyCall {
     private final Sidecar sidecar;
     private final String lock;
     private final String leaseName;
+    private final String description;
     private final List<String> keys;
     private final Function<WaitOptions, CompletableFuture<Response>> sender;
     private final TimeSource clock;
-    private final long startedAtNanos;
+    private long startedAtNanos;
+    private OptionalLong firstRequestAtNanos = OptionalLong.empty();
     private Duration maxWait = Duration.ZERO;
 
     /** Whether {@link #maxWait} is a hard timeout, which also limits retries and the wait for an overdue response. */
@@ -77,6 +82,7 @@ final class KeyCall {
         this.sidecar = sidecar;
         this.lock = lock;
         this.leaseName = leaseName;
+        this.description = Quoting.describeKeys(lock, keys);
         this.keys = keys.stream().map(key -> lock + '/' + key).sorted().toList();
         this.sender = sender;
         this.clock = holdfast.clock;
@@ -95,10 +101,8 @@ final class KeyCall {
 
     private Optional<Lease> acquire(QueueKind kind, Duration requestedWait) throws InterruptedException {
         maxWait = requestedWait.isNegative() ? Duration.ZERO : requestedWait;
-        return newQueuedCall()
-                .sendThroughQueues(
+        return sendThroughQueues(
                         kind,
-                        maxWait,
                         () -> acquireWithRetries(
                                 () -> sendNewRequest(WaitOptions.atMost(waitTimeOfNextRequest())), false),
                         this::acquireWithoutWaiting)
@@ -114,10 +118,8 @@ final class KeyCall {
      * holder renews the key, and acquires the key if the holder releases it or has crashed.
      */
     Optional<Lease> acquireUnlessHolderRenews() throws InterruptedException {
-        return newQueuedCall()
-                .sendThroughQueues(
+        return sendThroughQueues(
                         QueueKind.WATCH_HOLDER,
-                        maxWait,
                         () -> acquireWithRetries(() -> sendNewRequest(WaitOptions.waitingUntilHolderRenews()), true),
                         this::acquireWithoutWaiting)
                 .lease();
@@ -126,27 +128,39 @@ final class KeyCall {
     /**
      * Makes one attempt to acquire a key. If the key is held, the attempt fails when the holder renews it, and succeeds
      * if the holder releases it or has crashed. If the granted lease has already expired when the response arrives, the
-     * result is empty, and the request is not repeated.
+     * result is empty, and the request is not repeated. The next attempt continues this call.
      */
     Result acquireInOneAttemptUnlessHolderRenews() throws InterruptedException {
-        return newQueuedCall()
-                .sendThroughQueues(
-                        QueueKind.WATCH_HOLDER,
-                        maxWait,
-                        () -> toResult(sendNewRequest(WaitOptions.waitingUntilHolderRenews())),
-                        () -> toResult(sendNewRequest(WaitOptions.atMost(Duration.ZERO))));
+        startedAtNanos = clock.nanoTime();
+        return sendThroughQueues(
+                QueueKind.WATCH_HOLDER,
+                () -> toResult(sendNewRequest(WaitOptions.waitingUntilHolderRenews())),
+                () -> toResult(sendNewRequest(WaitOptions.atMost(Duration.ZERO))));
     }
 
     /** Acquires one key only if it is free or its holder has crashed. It does not wait for a live holder. */
     Optional<Lease> tryAcquire() throws InterruptedException {
         RequestSender requestSender = () -> sendNewRequest(WaitOptions.waitingOnlyIfRenewalIsOverdue());
-        return newQueuedCall()
-                .sendWithoutQueueing(() -> acquireWithRetries(requestSender, true))
+        return namingKeysInErrors(
+                        () -> newQueuedCall().sendWithoutQueueing(() -> acquireWithRetries(requestSender, true)))
                 .lease();
     }
 
+    private Result sendThroughQueues(QueueKind kind, AcquireAttempt attempt, AcquireAttempt nonWaitingAttempt)
+            throws InterruptedException {
+        return namingKeysInErrors(() -> newQueuedCall().sendThroughQueues(kind, maxWait, attempt, nonWaitingAttempt));
+    }
+
+    private Result namingKeysInErrors(AcquireAttempt call) throws InterruptedException {
+        try {
+            return call.send();
+        } catch (HoldfastException e) {
+            throw e.about(description);
+        }
+    }
+
     private QueuedCall newQueuedCall() {
-        return new QueuedCall(holdfast, keys, startedAtNanos, retryTimeout());
+        return new QueuedCall(holdfast, keys, startedAtNanos, retryTimeout(), hasHardTimeout);
     }
 
     /** Returns how long after its start the call stops retrying. */
@@ -184,7 +198,7 @@ final class KeyCall {
             // process is doing the work.
             if (isWaitOver && ++unusableGrants == MAX_UNUSABLE_GRANTS_AFTER_WAIT_ENDS) {
                 throw new HoldfastException(
-                        "each lease of " + leaseName + " was over when the sidecar's answer came; raise"
+                        "each lease was over when the sidecar's answer came; raise"
                                 + " leaseDuration, or give the pod more CPU",
                         null);
             }
@@ -203,13 +217,17 @@ final class KeyCall {
      */
     private Optional<Lease> createLeaseIfUsable(TimestampedResponse reply) throws InterruptedException {
         if (reply.response() instanceof Held held) {
-            Lease lease = holdfast.newRenewingLease(lock, leaseName, held, reply.sentAtNanos());
-            if (lease.isHeld() && !held.isHandingOver()) {
-                holdfast.notifyKeyListeners(lease);
+            boolean isRefusedByClose = holdfast.isClosedForCurrentThread();
+            Lease lease = holdfast.newRenewingLease(lock, leaseName, description, held, reply.sentAtNanos());
+            if (lease.isHeld() && !held.isHandingOver() && !isRefusedByClose) {
+                holdfast.joinThreadTransactions(lease);
                 return Optional.of(lease);
             }
             if (!lease.release(Duration.ZERO)) {
                 releaseExpiredGrant(held);
+            }
+            if (isRefusedByClose) {
+                throw Holdfast.closedError();
             }
         }
         return Optional.empty();
@@ -230,16 +248,31 @@ final class KeyCall {
     }
 
     private TimestampedResponse sendNewRequest(WaitOptions options) throws InterruptedException {
-        AcquireRequest request = new AcquireRequest(sender, options);
+        AcquireRequest request = new AcquireRequest(this::send, options);
         try {
             TimestampedResponse reply = sendWithRetries(request);
             return reply.response() instanceof Response.DuplicateRequest ? sendWithRetries(request) : reply;
         } catch (InterruptedException e) {
-            PodKeyLimiter.KeyReservation reservation =
-                    holdfast.podKeyLimiter.trackCancellation(QueuedCall.cappedKeyCount(keys));
-            request.cancelInSidecarAndReleaseLease(this::release).whenComplete((none, failure) -> reservation.free());
+            cancel(request);
             throw e;
+        } catch (CancellationException clientWasClosed) {
+            cancel(request);
+            throw Holdfast.closedError();
         }
+    }
+
+    private void cancel(AcquireRequest request) {
+        PodKeyLimiter.KeyReservation reservation = holdfast.podKeyLimiter.trackCancellation(keys.size());
+        request.cancelInSidecarAndReleaseLease(this::release).whenComplete((none, failure) -> reservation.free());
+    }
+
+    /** Sends one request. Each but the first reports how long the call has waited, to keep its place in the queue. */
+    private CompletableFuture<Response> send(WaitOptions options) {
+        if (firstRequestAtNanos.isEmpty()) {
+            firstRequestAtNanos = OptionalLong.of(clock.nanoTime());
+            return sender.apply(options);
+        }
+        return sender.apply(options.afterWaiting(Duration.ofNanos(clock.nanoTime() - firstRequestAtNanos.getAsLong())));
     }
 
     private TimestampedResponse sendWithRetries(AcquireRequest request) throws InterruptedException {
@@ -248,7 +281,8 @@ final class KeyCall {
                 request,
                 retryTimeout().minusNanos(clock.nanoTime() - startedAtNanos),
                 holdfast.podKeyLimiter::retryDelay,
-                this::awaitWithLivenessChecks);
+                call -> awaitWithLivenessChecks(holdfast.cancelOnClose(call)),
+                holdfast::isClosedForCurrentThread);
     }
 
     /**

@@ -1,5 +1,6 @@
 package dev.holdfast.client;
 
+import dev.holdfast.client.Sidecar.Ending;
 import dev.holdfast.client.Sidecar.Response;
 import dev.holdfast.client.Sidecar.Response.Held;
 import dev.holdfast.client.Sidecar.Response.NotHeld;
@@ -7,6 +8,7 @@ import java.io.IOException;
 import java.lang.System.Logger;
 import java.lang.System.Logger.Level;
 import java.time.Duration;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
@@ -50,6 +52,9 @@ public final class Lease implements AutoCloseable {
 
     private final String name;
 
+    /** The name of this lease in messages, with its keys quoted. */
+    private final String description;
+
     /** The response that granted this lease. */
     private final Held initialGrant;
 
@@ -70,11 +75,20 @@ public final class Lease implements AutoCloseable {
     private final CompletableFuture<Boolean> closedFuture = new CompletableFuture<>();
     private volatile Runnable unsubscribeFromLeaseEvents = () -> {};
 
-    /**
-     * Queries the sidecar to learn whether the lock's maximum hold time has ended this lease. Null for a leadership, a
-     * shard, and a single key of a multi-key lease.
-     */
-    private volatile @Nullable MaxHoldCheck maxHoldExpiryCheck;
+    /** Completes when the release has succeeded, or was given up. */
+    private final CompletableFuture<Void> releaseEndedFuture = new CompletableFuture<>();
+
+    /** Null for a leadership, a shard, and a single key of a multi-key lease. */
+    private volatile @Nullable LeaseEndCheck endCheck;
+
+    /** Why the lease ends, as the sidecar has last reported it. */
+    private volatile Ending ending;
+
+    /** Null unless a transaction of the thread that closes this lease delays the release. */
+    private volatile @Nullable ThreadTransactions transactions;
+
+    /** The thread that has closed this lease inside a transaction, at whose end it is released. */
+    private volatile @Nullable Thread threadAwaitingCommit;
 
     /** The lock's {@code maxHold}, as the sidecar has last reported it; zero if there is none. */
     private volatile Duration maxHold;
@@ -99,9 +113,6 @@ public final class Lease implements AutoCloseable {
 
     private volatile boolean wasGracefulStopRequested;
     private volatile boolean wasLostByFailure;
-    private volatile boolean isClientClosed;
-    private volatile Runnable clientCloseAction = () -> stopGracefully("this client was closed");
-    private volatile Runnable beforeReleaseAction = () -> {};
 
     /** The {@link System#nanoTime} for which the next check of the deadline is scheduled. */
     private volatile long nextDeadlineCheckAtNanos = System.nanoTime();
@@ -135,12 +146,15 @@ public final class Lease implements AutoCloseable {
      */
     Lease(
             String name,
+            String description,
             Held answer,
             long sentAtNanos,
             Function<Duration, CompletableFuture<Response>> releaseSender,
             ScheduledExecutorService timer,
             Set<Lease> clientOpenLeases) {
         this.name = name;
+        this.description = description;
+        ending = answer.ending();
         this.initialGrant = answer;
         this.releaseSender = releaseSender;
         this.timer = timer;
@@ -154,37 +168,57 @@ public final class Lease implements AutoCloseable {
     }
 
     /** Creates the lease of a single key of this multi-key lease, with that key's fencing token. */
-    synchronized Lease newSingleKeyLease(String key, String fence) {
+    synchronized Lease newSingleKeyLease(String lock, String key) {
         long token = Objects.requireNonNull(initialGrant.fencingTokens().get(key));
         Lease member = new Lease(
-                fence,
+                KeyNames.fenceName(lock, key),
+                Quoting.describeKeys(lock, List.of(key)),
                 new Held("", token, 0, Duration.ZERO, longestGrantedValidity, false),
                 validUntilNanos - longestGrantedValidity.toNanos(),
                 keepFor -> CompletableFuture.failedFuture(
                         new HoldfastException("several keys are released only together", null)),
                 timer,
-                clientOpenLeases);
+                new HashSet<>()); // The client tracks only the lease of all keys.
         member.threadsRelyingOnValidity = threadsRelyingOnValidity;
         singleKeyLeases.add(member);
         stopReasonFuture.thenAccept(member::markLost);
         return member;
     }
 
-    /**
-     * Returns whether acquiring the key with this fence name would deadlock, because the calling thread already runs
-     * work for it under this lease. Always false if the lock allows several holders.
-     */
-    boolean wouldDeadlockCurrentThread(String fenceName) {
-        return workThread == Thread.currentThread()
-                && !initialGrant.allowsSeveralHolders()
+    /** Returns whether this is the lease of one or several keys, rather than of a leadership or a shard. */
+    boolean isKey() {
+        return !initialGrant.leaseId().isEmpty();
+    }
+
+    boolean hasKey(String fenceName) {
+        return isKey()
                 && (name.equals(fenceName)
                         || singleKeyLeases.stream().anyMatch(member -> member.name.equals(fenceName)));
     }
 
+    boolean isWorkOnCurrentThread() {
+        return workThread == Thread.currentThread();
+    }
+
+    boolean isWorkOnOtherThread() {
+        return workThread != null && !isWorkOnCurrentThread();
+    }
+
+    boolean awaitsCommitOfCurrentThread() {
+        return threadAwaitingCommit == Thread.currentThread();
+    }
+
+    /** This is a guess for a lease without a callback, which the thread may have passed to another one. */
     boolean isKeyHeldByCurrentThread() {
-        return acquiringThread == Thread.currentThread()
-                && !initialGrant.leaseId().isEmpty()
-                && !stopReasonFuture.isDone();
+        return acquiringThread == Thread.currentThread() && isKey() && !stopReasonFuture.isDone();
+    }
+
+    CompletableFuture<Void> releaseEnded() {
+        return releaseEndedFuture;
+    }
+
+    void delayReleaseUntilCommitIn(ThreadTransactions threadTransactions) {
+        transactions = threadTransactions;
     }
 
     /**
@@ -198,7 +232,7 @@ public final class Lease implements AutoCloseable {
     /** Starts to renew the lease of a key. */
     void startRenewing(Sidecar sidecar, String lock) {
         Supplier<CompletableFuture<Response>> request = () -> sidecar.renew(lock, initialGrant);
-        maxHoldExpiryCheck = new MaxHoldCheck(sidecar, initialGrant);
+        endCheck = new LeaseEndCheck(sidecar, initialGrant);
         unsubscribeFromLeaseEvents = sidecar.subscribeToLease(lock, initialGrant, () -> renew(request));
         nextRenewal = schedule(renewalOrPollInterval(), () -> renewAndReschedule(request));
     }
@@ -256,28 +290,16 @@ public final class Lease implements AutoCloseable {
                 && !timeUntilWorkMustStop().isNegative();
     }
 
-    /**
-     * Replaces what {@link Holdfast#close} does to this lease. By default, closing the client tells the work to stop by
-     * completing {@link #lost}. After this call, it runs the action instead, and the key is renewed until you close the
-     * lease. Use this for work that cannot be stopped. The action runs on the thread that closes the client, and must
-     * not block.
-     */
-    public void onClientClose(Runnable action) {
-        clientCloseAction = action;
-    }
-
     void notifyClientClosed() {
-        isClientClosed = true;
-        clientCloseAction.run();
-    }
-
-    void setBeforeReleaseAction(Runnable action) {
-        beforeReleaseAction = action;
+        if (!isKey()) {
+            stopGracefully("this client was closed");
+        }
     }
 
     /**
      * Returns the remaining validity: how long no other process can hold the lock, even if the work must already stop.
      * Returns zero after the lease is closed. If this process or its pod terminates, the validity may be cut short.
+     * Renewals keep the result below one lease while the work is healthy, so it is no timeout for ordinary calls.
      *
      * <p>The work may call this from a helper thread, such as one of a pool, which an interrupt of the work does not
      * stop. So if the work is interrupted or has to stop, the client delays the release of the lock until each such
@@ -324,23 +346,47 @@ public final class Lease implements AutoCloseable {
     }
 
     /**
-     * Returns whether this key was lost because it was held for the lock's maximum time, {@code maxHold}. This can
-     * block for half a lease duration: the client stops the work shortly before the lease expires, but the sidecar
-     * reports the reason only after the expiry. Call it before {@link #close}.
+     * Returns whether this key was lost because of the lock's {@code maxHold}, or because it was revoked. This can block
+     * until the lease expires. Call it before {@link #close}.
      *
      * @throws HoldfastException if the sidecar does not respond
      * @hidden Only for Holdfast's provider for ShedLock.
      */
-    public boolean wasEndedByMaxHold() throws InterruptedException {
-        MaxHoldCheck check = maxHoldExpiryCheck;
-        // If the sidecar reports that the lease is still valid, extend the local deadline. Otherwise close() would
-        // consider the lease expired, and would not release it.
-        return check != null && check.wasLeaseEndedByMaxHold(longestGrantedValidity, this::extendDeadline);
+    public boolean wasEndedByMaxHoldOrRevocation() throws InterruptedException {
+        LeaseEndCheck check = endCheck;
+        if (check != null) {
+            // If the sidecar reports that the lease is still valid, extend the local deadline. Otherwise close() would
+            // consider the lease expired, and would not release it.
+            Ending reported = check.awaitEnding(longestGrantedValidity, this::extendDeadline);
+            if (reported != Ending.NONE) {
+                recordEnding(reported);
+            }
+        }
+        return ending == Ending.MAX_HOLD || wasRevoked();
+    }
+
+    /**
+     * Returns whether the sidecar has reported that this lease was revoked. It never blocks.
+     *
+     * @hidden Only for Holdfast's provider for ShedLock.
+     */
+    public boolean wasRevoked() {
+        return ending == Ending.REVOKED;
+    }
+
+    /** A revocation is final, while a raised {@code maxHold} lets the lease continue. */
+    private synchronized void recordEnding(Ending reported) {
+        if (!wasRevoked()) {
+            ending = reported;
+        }
     }
 
     /**
      * Releases the lease. Returns when another process can acquire it, or when it has expired. If the sidecar does not
      * respond, this retries for ten seconds at most.
+     *
+     * <p>With Spring Boot's starter, a key that is closed inside a writable transaction is released when that
+     * transaction has ended, and this method returns at once.
      */
     @Override
     public void close() {
@@ -354,16 +400,36 @@ public final class Lease implements AutoCloseable {
      *
      * @param keepFor from one second to 24 hours, or zero. Redis nodes without persistent storage forget it if all of
      *     them restart at once, or if a majority restarts while the operator is down.
-     * @return whether the sidecar has confirmed the release
+     * @return whether the sidecar has confirmed the release, or the release {@linkplain #close waits for a commit}
      */
     public boolean release(Duration keepFor) {
         if (!keepFor.isZero()) {
             Holdfast.validateKeepFor(keepFor);
         }
+        if (threadAwaitingCommit != null) {
+            return false;
+        }
+        ThreadTransactions open = transactions;
+        if (open != null && isHeld() && open.isOpen()) {
+            threadAwaitingCommit = Thread.currentThread();
+            open.runAfterCompletion(() -> releaseNow(keepFor));
+            return true;
+        }
+        return releaseNow(keepFor);
+    }
+
+    private boolean releaseNow(Duration keepFor) {
         if (!markClosed()) {
             return false;
         }
-        beforeReleaseAction.run();
+        try {
+            return sendRelease(keepFor);
+        } finally {
+            releaseEndedFuture.complete(null);
+        }
+    }
+
+    private boolean sendRelease(Duration keepFor) {
         // Retry while the lease is valid: a restarted sidecar resumes the lease, so it must still learn of the release
         // and of keepFor.
         long startedAtNanos = System.nanoTime();
@@ -383,7 +449,7 @@ public final class Lease implements AutoCloseable {
                         || System.nanoTime() - startedAtNanos > Holdfast.DEFAULT_RETRY_TIMEOUT.toNanos()) {
                     LOG.log(
                             Level.DEBUG,
-                            () -> name + " could not be released, so it stays held until its lease expires",
+                            () -> description + " could not be released, so it stays held until its lease expires",
                             e);
                     return false;
                 }
@@ -403,7 +469,7 @@ public final class Lease implements AutoCloseable {
      */
     private long releaseDeadlineNanos(long nowNanos) {
         long limit = validUntilNanos - nowNanos;
-        if (!initialGrant.leaseId().isEmpty()) {
+        if (isKey()) {
             for (Lease other : clientOpenLeases) {
                 if (other.exitsOnOverrun) {
                     limit = Math.min(
@@ -436,7 +502,7 @@ public final class Lease implements AutoCloseable {
      * @throws LeaseLostException if the work had to stop
      */
     <E extends Exception> void run(Work<E> work) throws E {
-        run(work, new WorkWatchdog(new WorkLogger(LOG, "the work of " + name), false));
+        run(work, new WorkWatchdog(new WorkLogger(LOG, "the work of " + description), false));
     }
 
     <E extends Exception> void run(Work<E> work, WorkWatchdog watchdog) throws E {
@@ -515,8 +581,8 @@ public final class Lease implements AutoCloseable {
 
     private void throwIfLostBeforeWorkEnded(@Nullable Exception thrown) {
         if (!isClosed.get() && !isHeld()) {
-            String reason = stopReasonFuture.getNow(describeExpiry());
-            throw new LeaseLostException(this, name + " was lost before its work had ended: " + reason, thrown);
+            String reason = stopReasonFuture.getNow(describeEndingOr(describeExpiry()));
+            throw new LeaseLostException(this, description + " was lost before its work had ended: " + reason, thrown);
         }
     }
 
@@ -527,6 +593,9 @@ public final class Lease implements AutoCloseable {
             if (failure == null) {
                 if (response instanceof Held held) {
                     maxHold = held.maxHold();
+                    recordEnding(held.ending());
+                } else if (response instanceof NotHeld ended && ended.ending() != Ending.NONE) {
+                    recordEnding(ended.ending());
                 }
                 applyResponse(response, sentAtNanos);
             } else if (failure instanceof HoldfastException refused) {
@@ -573,7 +642,15 @@ public final class Lease implements AutoCloseable {
     /** Marks the lease as lost through a failure, and tells its work to stop, unless the lease is already closed. */
     void markLost(String reason) {
         wasLostByFailure = true;
-        signalWorkToStop(reason);
+        signalWorkToStop(describeEndingOr(reason));
+    }
+
+    private String describeEndingOr(String otherReason) {
+        return switch (ending) {
+            case MAX_HOLD -> "it was held for the lock's maxHold";
+            case REVOKED -> "its lease was revoked, as by kubectl holdfast revoke";
+            case NONE, OTHER -> otherReason;
+        };
     }
 
     private void signalWorkToStop(String reason) {
@@ -595,7 +672,7 @@ public final class Lease implements AutoCloseable {
     }
 
     private void renewAndReschedule(Supplier<CompletableFuture<Response>> request) {
-        if (isHeld() || (isClientClosed && workThread != null && isHandingOver())) {
+        if (isHeld()) {
             renew(request)
                     .whenComplete((response, failure) -> nextRenewal = schedule(
                             failure == null
@@ -655,9 +732,7 @@ public final class Lease implements AutoCloseable {
      * @param pollAfter the interval that the sidecar has requested; zero for a key, and with the in-memory locks
      */
     Duration renewalOrPollInterval(Duration pollAfter) {
-        long usual = pollAfter.isZero()
-                ? longestGrantedValidity.toNanos() / (initialGrant.leaseId().isEmpty() ? 10 : 3)
-                : pollAfter.toNanos();
+        long usual = pollAfter.isZero() ? longestGrantedValidity.toNanos() / (isKey() ? 3 : 10) : pollAfter.toNanos();
         // Renew earlier if little validity is left, as after a slow response: when half of the remaining time has
         // passed, but no sooner than a tenth of the usual interval.
         return Duration.ofNanos(Math.min(usual, Math.max(timeUntilWorkMustStop().toNanos() / 2, usual / 10)));
@@ -690,6 +765,6 @@ public final class Lease implements AutoCloseable {
 
     @Override
     public String toString() {
-        return name + (isHeld() ? " is held" : " is not held") + " with token " + fencingToken();
+        return description + (isHeld() ? " is held" : " is not held") + " with token " + fencingToken();
     }
 }

@@ -141,8 +141,7 @@ final class PollBatcher {
 
     private synchronized CompletableFuture<Optional<Value>> enqueue(
             String lock, WorkerState worker, String extraJsonFields) {
-        String json = "{\"lock\":" + HttpSidecar.toJsonString(lock) + ",\"worker\":\"" + worker.id() + '"'
-                + extraJsonFields + '}';
+        String json = "{\"lock\":" + Quoting.quote(lock) + ",\"worker\":\"" + worker.id() + '"' + extraJsonFields + '}';
         PendingPoll poll = new PendingPoll(worker, json, new CompletableFuture<>());
         pendingPolls.add(poll);
         if (!isBatchScheduledOrInFlight) {

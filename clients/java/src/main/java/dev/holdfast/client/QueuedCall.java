@@ -33,7 +33,8 @@ import org.jspecify.annotations.Nullable;
  * </ol>
  *
  * <p>If the wait ends in a key queue, the call makes a <i>final attempt</i>: it passes the other two gates with one
- * non-waiting request, or shares the recent refusal of another call's final attempt. A call without a wait has no
+ * non-waiting request, or shares the recent refusal of another call's final attempt. A final attempt takes long if the
+ * holder is overdue, so only a hard timeout limits the wait for other calls' final attempts. A call without a wait has no
  * deadline in its queue. Its wait ends when an earlier call is refused, which proves that the holder is alive.
  *
  * <p><b>Invariants.</b>
@@ -55,12 +56,6 @@ import org.jspecify.annotations.Nullable;
  * enforces. A call with a hard timeout may give up without a refusal while its request is in flight.
  */
 final class QueuedCall {
-
-    /**
-     * The sidecar's limit on the keys of one call. A larger call counts only this many toward the pod's limit, so that
-     * it reaches the sidecar and gets its error, instead of waiting in the client.
-     */
-    private static final int MAX_KEYS_PER_CALL = 16;
 
     /**
      * A call that has timed out in a queue may reuse another call's "key is held" response, instead of sending a
@@ -96,6 +91,7 @@ final class QueuedCall {
     private final boolean callerHoldsOtherKey;
     private final long startedAtNanos;
     private final Duration retryTimeout;
+    private final boolean hasHardTimeout;
 
     /**
      * Creates the call on the thread that will run it.
@@ -103,8 +99,10 @@ final class QueuedCall {
      * @param keys each prefixed with its lock's name, and sorted, so that multi-key calls cannot deadlock on permits
      * @param startedAtNanos the {@link System#nanoTime} at which the call began
      * @param timeout how long after its start the call fails as unavailable
+     * @param hasHardTimeout whether the timeout also applies while the sidecar takes over from an overdue holder
      */
-    QueuedCall(Holdfast holdfast, List<String> keys, long startedAtNanos, Duration timeout) {
+    QueuedCall(Holdfast holdfast, List<String> keys, long startedAtNanos, Duration timeout, boolean hasHardTimeout) {
+        this.hasHardTimeout = hasHardTimeout;
         this.clock = holdfast.clock;
         this.keyQueues = holdfast.keyQueues;
         this.podKeyLimiter = holdfast.podKeyLimiter;
@@ -112,10 +110,6 @@ final class QueuedCall {
         this.keys = keys;
         this.startedAtNanos = startedAtNanos;
         this.retryTimeout = timeout;
-    }
-
-    static int cappedKeyCount(List<String> keys) {
-        return Math.min(keys.size(), MAX_KEYS_PER_CALL);
     }
 
     /**
@@ -232,14 +226,8 @@ final class QueuedCall {
             }
             try {
                 TimestampedRefusal refusal = queue.lastRefusal;
-                TimestampedFailure failure = queue.lastFailure;
                 if (refusal != null && refusal.receivedAtNanos() - startedAtNanos >= 0) {
                     return null;
-                }
-                if (failure != null
-                        && failure.failedAtNanos() - startedAtNanos >= TimeUnit.NANOSECONDS.convert(retryTimeout)) {
-                    HoldfastException shared = failure.exception();
-                    throw new HoldfastException(String.valueOf(shared.getMessage()), shared.getCause());
                 }
                 return sendAndRecordOutcome(attempt, queue);
             } finally {
@@ -256,7 +244,11 @@ final class QueuedCall {
     private Result makeFinalAttemptAfterQueueTimeout(KeyQueue finalQueue, AcquireAttempt attempt)
             throws InterruptedException {
         long waitEndedAtNanos = clock.nanoTime();
-        acquirePermitOrThrow(finalQueue);
+        if (hasHardTimeout) {
+            acquirePermitOrThrow(finalQueue);
+        } else if (!finalQueue.acquirePermit(Long.MAX_VALUE)) {
+            throw PodKeyLimiter.overloadError();
+        }
         try {
             TimestampedRefusal refusal = finalQueue.lastRefusal;
             if (refusal != null
@@ -270,8 +262,16 @@ final class QueuedCall {
         }
     }
 
-    /** Sends the call, and stores a refusal or a retryable failure in the queue, for later calls to share. */
+    /**
+     * Sends the call, and stores a refusal or a retryable failure in the queue, for later calls to share. If an earlier
+     * call found the sidecar unavailable after this call's retry timeout had passed, this throws the same error instead.
+     */
     private Result sendAndRecordOutcome(AcquireAttempt attempt, KeyQueue queue) throws InterruptedException {
+        TimestampedFailure failure = queue.lastFailure;
+        if (failure != null && failure.failedAtNanos() - startedAtNanos >= TimeUnit.NANOSECONDS.convert(retryTimeout)) {
+            HoldfastException shared = failure.exception();
+            throw new HoldfastException(String.valueOf(shared.getMessage()), shared.getCause());
+        }
         try {
             Result result = reserveKeyCapacityAndSend(attempt, callerHoldsOtherKey);
             if (result.refusal != null) {
@@ -291,9 +291,7 @@ final class QueuedCall {
      */
     private Result reserveKeyCapacityAndSend(AcquireAttempt attempt, boolean hasPriority) throws InterruptedException {
         PodKeyLimiter.KeyReservation reservation = podKeyLimiter.reserveCapacityForKeys(
-                cappedKeyCount(keys),
-                hasPriority,
-                Math.max(remainingNanos(retryTimeout), Holdfast.RETRY_DELAY.toNanos()));
+                keys.size(), hasPriority, Math.max(remainingNanos(retryTimeout), Holdfast.RETRY_DELAY.toNanos()));
         Optional<Lease> lease = Optional.empty();
         try {
             Result result = attempt.send();

@@ -71,6 +71,15 @@ public final class Shard {
     }
 
     /**
+     * Returns whether the work has to stop, but may finish its current step, as {@link Lease#isHandingOver} does.
+     *
+     * @hidden Only for Holdfast's library for JDBC.
+     */
+    public boolean isHandingOver() {
+        return lease.isHandingOver();
+    }
+
+    /**
      * Returns the remaining validity: how long no other process can own this shard, even if the work must already stop.
      */
     public Duration validFor() {

@@ -34,6 +34,11 @@ interface Sidecar {
     /** Acquires all of these distinct keys, or none. */
     CompletableFuture<Response> acquireAll(String lock, List<String> keys, WaitOptions waitOptions);
 
+    /** Queries the {@link Response.KeyState} of a key. The default serves the in-memory locks, which have one holder. */
+    default CompletableFuture<Response> inspectKey(String lock, String key) {
+        return CompletableFuture.completedFuture(new Response.KeyState(false));
+    }
+
     /** Checks that the sidecar is alive. The future succeeds on any response, whatever its status. */
     CompletableFuture<Boolean> ping();
 
@@ -52,10 +57,10 @@ interface Sidecar {
     /**
      * Queries whether a key's lease is still held, or else why it has ended, without renewing it. The default
      * implementation serves the in-memory locks, which have no maximum hold time ({@code maxHold}). It always returns
-     * {@link Response.LeaseEnded} with the reason {@code OTHER}.
+     * {@link Response.NotHeld} with the ending {@code OTHER}.
      */
     default CompletableFuture<Response> inspectLease(Held held) {
-        return CompletableFuture.completedFuture(new Response.LeaseEnded(Response.LeaseEnded.Reason.OTHER));
+        return CompletableFuture.completedFuture(new Response.NotHeld("it has ended", false, Ending.OTHER));
     }
 
     /**
@@ -114,8 +119,9 @@ interface Sidecar {
      * @param waitFor the HTTP API's {@code waitFor}, which replaces the timed wait; empty for a timed wait
      * @param requestId the same for each retry of a request, so that the sidecar can recognize the retry
      * @param isCancellation whether this request only cancels the earlier one with the same ID
+     * @param waited the time since the first request of the same call, whose place in the key's queue this one gets
      */
-    record WaitOptions(Duration maxWait, String waitFor, String requestId, boolean isCancellation) {
+    record WaitOptions(Duration maxWait, String waitFor, String requestId, boolean isCancellation, Duration waited) {
 
         static final String WAIT_UNTIL_HOLDER_RENEWS_OR_VANISHES = "vanished";
         static final String WAIT_ONLY_IF_RENEWAL_IS_OVERDUE = "overdue";
@@ -128,7 +134,8 @@ interface Sidecar {
          * would then find the key held, as if by another process.
          */
         static WaitOptions waitingUntilHolderRenews() {
-            return new WaitOptions(Duration.ZERO, WAIT_UNTIL_HOLDER_RENEWS_OR_VANISHES, newRequestId(), false);
+            return new WaitOptions(
+                    Duration.ZERO, WAIT_UNTIL_HOLDER_RENEWS_OR_VANISHES, newRequestId(), false, Duration.ZERO);
         }
 
         /**
@@ -136,11 +143,12 @@ interface Sidecar {
          * suggests that the holder has crashed.
          */
         static WaitOptions waitingOnlyIfRenewalIsOverdue() {
-            return new WaitOptions(Duration.ZERO, WAIT_ONLY_IF_RENEWAL_IS_OVERDUE, newRequestId(), false);
+            return new WaitOptions(
+                    Duration.ZERO, WAIT_ONLY_IF_RENEWAL_IS_OVERDUE, newRequestId(), false, Duration.ZERO);
         }
 
         static WaitOptions atMost(Duration maxWait) {
-            return new WaitOptions(maxWait, "", newRequestId(), false);
+            return new WaitOptions(maxWait, "", newRequestId(), false, Duration.ZERO);
         }
 
         /**
@@ -155,16 +163,29 @@ interface Sidecar {
         }
 
         WaitOptions withoutWaiting() {
-            return new WaitOptions(Duration.ZERO, "", requestId, false);
+            return new WaitOptions(Duration.ZERO, "", requestId, false, waited);
         }
 
         WaitOptions asCancellation() {
-            return new WaitOptions(Duration.ZERO, "", requestId, true);
+            return new WaitOptions(Duration.ZERO, "", requestId, true, Duration.ZERO);
+        }
+
+        WaitOptions afterWaiting(Duration time) {
+            return new WaitOptions(maxWait, waitFor, requestId, isCancellation, time);
         }
 
         boolean hasWaitForCondition() {
             return !waitFor.isEmpty();
         }
+    }
+
+    /** Why the lease of a key has ended, or will end with its current validity. */
+    enum Ending {
+        /** The lease continues, or the sidecar does not know the reason: it has restarted, or has yet to record it. */
+        NONE,
+        MAX_HOLD,
+        REVOKED,
+        OTHER
     }
 
     /** A parsed response of the sidecar. */
@@ -181,6 +202,7 @@ interface Sidecar {
          * @param allowsSeveralHolders whether the lock allows several holders
          * @param fencingTokens by key, if several were acquired at once; otherwise empty
          * @param maxHold how long a key may be held; zero if the lock has no limit
+         * @param ending why this validity is the last one, if it is
          */
         record Held(
                 String leaseId,
@@ -191,7 +213,8 @@ interface Sidecar {
                 boolean isHandingOver,
                 boolean allowsSeveralHolders,
                 Map<String, Long> fencingTokens,
-                Duration maxHold)
+                Duration maxHold,
+                Ending ending)
                 implements Response {
 
             Held(
@@ -201,20 +224,22 @@ interface Sidecar {
                     Duration waited,
                     Duration validFor,
                     boolean isHandingOver) {
-                this(leaseId, fencingToken, slot, waited, validFor, isHandingOver, false, Map.of(), Duration.ZERO);
+                this(
+                        leaseId,
+                        fencingToken,
+                        slot,
+                        waited,
+                        validFor,
+                        isHandingOver,
+                        false,
+                        Map.of(),
+                        Duration.ZERO,
+                        Ending.NONE);
             }
         }
 
-        /** The response of {@link Sidecar#inspectLease} for a lease that has expired or was released. */
-        record LeaseEnded(Reason reason) implements Response {
-
-            enum Reason {
-                MAX_HOLD,
-                OTHER,
-                /** The sidecar does not know why the lease ended: it has restarted, or has not recorded that yet. */
-                UNKNOWN
-            }
-        }
+        /** The response of {@link Sidecar#inspectKey}. */
+        record KeyState(boolean allowsSeveralHolders) implements Response {}
 
         /**
          * The response if a request reuses the ID of an earlier one, and the sidecar rejects it. That happens if the
@@ -226,8 +251,14 @@ interface Sidecar {
          * The pod does not hold the lock.
          *
          * @param isBlockedByKeepFor whether the last holder released the key with a {@code keepFor} that has not passed yet
+         * @param ending why the lease has ended, in a response about a lease
          */
-        record NotHeld(String reason, boolean isBlockedByKeepFor) implements Response {}
+        record NotHeld(String reason, boolean isBlockedByKeepFor, Ending ending) implements Response {
+
+            NotHeld(String reason, boolean isBlockedByKeepFor) {
+                this(reason, isBlockedByKeepFor, Ending.NONE);
+            }
+        }
 
         /**
          * The shards that are assigned to this pod.

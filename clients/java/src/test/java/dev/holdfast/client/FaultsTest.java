@@ -1,5 +1,8 @@
 package dev.holdfast.client;
 
+import java.util.concurrent.Callable;
+import java.util.Collections;
+import dev.holdfast.kit.HttpCalls;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
@@ -71,10 +74,8 @@ class FaultsTest {
     }
 
     @Test
-    void closedClientRenewsOnlyTheKeysWhoseWorkGoesOn() throws Exception {
-        Lease forgotten = one.acquire("orders", "forgotten", LONG).orElseThrow();
+    void closedClientRenewsItsKeysUntilTheyAreReleased() throws Exception {
         Lease task = one.acquire("orders", "task", LONG).orElseThrow();
-        task.onClientClose(() -> {});
         CountDownLatch working = new CountDownLatch(1);
         CompletableFuture<Boolean> mayEnd = new CompletableFuture<>();
         threads.submit(() -> one.withKey("orders", "stopping", LONG, lease -> {
@@ -86,15 +87,40 @@ class FaultsTest {
         one.close();
         System.gc();
 
-        assertThat(forgotten.isHeld()).isFalse();
-        assertThat(other.acquire("orders", "forgotten", LONG)).isPresent();
-        assertThat(other.acquire("orders", "task", LEASE)).isEmpty();
+        assertThat(other.acquire("orders", "task", LEASE.multipliedBy(2))).isEmpty();
         assertThat(other.tryAcquire("orders", "stopping")).isEmpty();
         assertThat(task.isHeld()).isTrue();
         task.close();
         mayEnd.complete(true);
         assertThat(other.tryAcquire("orders", "task")).isPresent();
         assertThat(other.acquire("orders", "stopping", LONG)).isPresent();
+    }
+
+    /** More calls than the client sends at once, so that some wait for the takeover in its queues. */
+    @Test
+    void callsWithAShortWaitTakeOverFromAnOverdueHolder() throws Exception {
+        Lease dead = one.acquire("orders", "order-7", LONG).orElseThrow();
+        a.kill();
+        await().atMost(LONG).until(() -> dead.remainingValidity().isZero());
+        Callable<Boolean> call = () -> other.withKey("orders", "order-7", Duration.ofMillis(50), _ -> {});
+
+        int runs = 0;
+        for (Future<Boolean> result : threads.invokeAll(Collections.nCopies(12, call))) {
+            runs += result.get() ? 1 : 0;
+        }
+
+        assertThat(runs).isPositive();
+    }
+
+    @Test
+    void revocationInterruptsTheWorkAndIsNamedInItsError() {
+        assertThatThrownBy(() -> one.withKey("orders", "a+b", LONG, lease -> {
+                    String body = "{\"key\":\"a+b\",\"fencingToken\":" + lease.fencingToken() + "}";
+                    assertThat(HttpCalls.send("POST", a.baseUrl() + "/v1/locks/orders/revoke", body).statusCode()).isEqualTo(200);
+                    Thread.sleep(LONG);
+                }))
+                .isInstanceOf(LeaseLostException.class)
+                .hasMessageContainingAll("key \"a+b\" of lock \"orders\"", "was revoked");
     }
 
     /** A frozen sidecar leaves the client with its own clock, and a terminated one tells it. */

@@ -2,18 +2,21 @@ package dev.holdfast.client;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
 
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -195,19 +198,69 @@ abstract class HoldfastContract {
     }
 
     @Test
-    void closedClientInterruptsItsWork() throws Exception {
+    void closedClientLetsWorkWithKeysFinish() throws Exception {
         Holdfast closing = another();
-        CountDownLatch working = new CountDownLatch(1);
-        Future<Boolean> work = begin(() -> closing.withKey("orders", "order-13", LONG, lease -> {
-            working.countDown();
-            Thread.sleep(LONG);
-        }));
-        working.await();
-        closing.close();
 
-        assertThatThrownBy(work::get).hasCauseInstanceOf(LeaseLostException.class);
-        assertThat(other().withKey("orders", "order-13", Duration.ofSeconds(1), lease -> {}))
+        assertThat(closing.once("orders", "order-13", Duration.ofMinutes(1), lease -> {
+                    closing.withKeys("orders", List.of("left", "right"), LONG, leases -> {
+                        closing.close();
+                        assertThat(leases.values()).allMatch(Lease::isHeld);
+                    });
+                    assertThat(closing.withKey("orders", "nested", LONG, nested -> {}))
+                            .isTrue();
+                    assertThatThrownBy(begin(() -> closing.tryAcquire("orders", "new"))::get)
+                            .hasMessageContaining("this client was closed");
+                    assertThat(lease.isHeld()).isTrue();
+                    assertThat(Thread.currentThread().isInterrupted()).isFalse();
+                }))
                 .isTrue();
+
+        assertThat(other().once("orders", "order-13", LONG, lease -> {})).isFalse();
+        assertThatThrownBy(() -> closing.tryAcquire("orders", "new")).hasMessageContaining("this client was closed");
+    }
+
+    @Test
+    void closedClientEndsItsWaitingCalls() throws Exception {
+        Holdfast closing = another();
+        try (Lease held = other().acquire("orders", "order-16", LONG).orElseThrow()) {
+            CompletableFuture<Thread> waiter = new CompletableFuture<>();
+            Future<Boolean> waiting = begin(() -> {
+                waiter.complete(Thread.currentThread());
+                return closing.withKey("orders", "order-16", Duration.ofHours(1), lease -> {});
+            });
+            await().until(() -> waiter.get().getState() == Thread.State.TIMED_WAITING);
+
+            closing.close();
+
+            assertThatThrownBy(waiting::get)
+                    .hasMessageContainingAll("this client was closed", "key \"order-16\" of lock \"orders\"");
+            assertThat(held.isHeld()).isTrue();
+        }
+        assertThat(one().withKey("orders", "order-16", LONG, lease -> {})).isTrue();
+    }
+
+    @Test
+    void onlyACallInsideTheWorkOfItsKeyIsRefusedAsNested() throws Exception {
+        one().withKey("orders", "order\n17", LONG, lease -> {
+            assertThatThrownBy(() -> one().acquire("orders", "order\n17", LONG))
+                    .isInstanceOf(IllegalStateException.class)
+                    .hasMessageContainingAll("nested", "\"order\\n17\"");
+            assertThat(begin(() -> one().tryAcquire("orders", "order\n17")).get())
+                    .isEmpty();
+        });
+
+        Lease passedOn = one().acquire("orders", "order-18", LONG).orElseThrow();
+        assertThat(one().tryWithKey("orders", "order-18", lease -> {})).isFalse();
+        passedOn.close();
+    }
+
+    @Test
+    void refusesTooManyKeys() {
+        List<String> keys =
+                IntStream.range(0, 100_000).mapToObj(Integer::toString).toList();
+
+        assertThatThrownBy(() -> one().withKeys("orders", keys, LONG, leases -> {}))
+                .hasMessageContaining("100000 keys; allowed: 1 to 16");
     }
 
     @Test

@@ -5,12 +5,14 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import com.sun.net.httpserver.HttpServer;
+import dev.holdfast.client.Sidecar.Ending;
 import dev.holdfast.client.Sidecar.Response;
 import dev.holdfast.client.Sidecar.Response.Held;
 import dev.holdfast.client.Sidecar.Response.NotHeld;
 import dev.holdfast.client.Sidecar.WaitOptions;
 import java.io.IOException;
 import java.io.OutputStream;
+import java.lang.ref.WeakReference;
 import java.lang.reflect.Proxy;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -20,7 +22,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
-import java.util.Queue;
+import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
@@ -74,7 +76,7 @@ class HoldfastTest {
         });
 
         assertThatThrownBy(() -> holdfast.tryAcquire("orders", "order-7", Duration.ofMillis(300)))
-                .hasMessage("no sidecar");
+                .hasMessage("no sidecar (key \"order-7\" of lock \"orders\")");
 
         assertThat(requests).hasValueLessThanOrEqualTo(3);
     }
@@ -168,28 +170,113 @@ class HoldfastTest {
         }
     }
 
-    /** Closes a client that has many keys, which takes a while, and acquires more keys at the same time. */
     @Test
-    void closedClientLosesKeysThatItAcquiresMeanwhile() throws Exception {
-        for (int round = 0; round < 10; round++) {
-            Holdfast closing = locks.pod();
-            String lock = "orders of round " + round;
-            Queue<Lease> leases = new LinkedBlockingQueue<>();
-            Thread worker = Thread.ofPlatform()
-                    .start(() -> assertThatThrownBy(() -> {
-                        while (true) {
-                            leases.add(closing.acquire(lock, "order-" + leases.size(), Duration.ZERO)
-                                    .orElseThrow());
-                        }
-                    }));
-            while (leases.size() < 1000) {
-                Thread.onSpinWait();
+    void keyThatIsGrantedAfterTheCloseIsReleased() {
+        Held key = new Held("id", 1, 0, Duration.ZERO, LONG, false);
+        List<Object> released = new ArrayList<>();
+        CompletableFuture<Holdfast> closing = new CompletableFuture<>();
+        closing.complete(client((method, arguments) -> {
+            if (method.equals("acquire")) {
+                closing.join().close();
+            } else if (method.equals("release")) {
+                released.add(arguments[1]);
             }
-            closing.close();
-            worker.join();
+            return CompletableFuture.completedFuture(key);
+        }));
 
-            assertThat(leases.stream().filter(Lease::isHeld)).isEmpty();
-        }
+        assertThatThrownBy(() -> closing.join().acquire("orders", "order-7", LONG))
+                .hasMessageContaining("this client was closed");
+
+        assertThat(released).containsExactly(key);
+    }
+
+    @Test
+    void nestedCallIsRefusedOnALockWithSeveralHolders() {
+        Holdfast holdfast = client((_, _) -> CompletableFuture.completedFuture(
+                new Held("id", 1, 1, Duration.ZERO, LONG, false, true, Map.of(), Duration.ZERO, Ending.NONE)));
+
+        assertThatThrownBy(
+                        () -> holdfast.withKey("pairs", "k", LONG, _ -> holdfast.withKey("pairs", "k", LONG, _ -> {})))
+                .isInstanceOf(IllegalStateException.class);
+    }
+
+    @Test
+    void laterRequestsOfACallReportTheTimeSinceItsFirst() throws Exception {
+        List<Duration> waited = new ArrayList<>();
+        long[] nowNanos = {System.nanoTime()};
+        Holdfast holdfast = new Holdfast(
+                sidecar(
+                        (_, arguments) -> {
+                            WaitOptions options = (WaitOptions) arguments[2];
+                            waited.add(options.waited());
+                            nowNanos[0] += options.maxWait().toNanos();
+                            return CompletableFuture.completedFuture(new NotHeld("another pod holds it", false));
+                        },
+                        _ -> {}),
+                new TimeSource() {
+                    @Override
+                    public long nanoTime() {
+                        return nowNanos[0];
+                    }
+                });
+
+        assertThat(holdfast.acquire("orders", "order-7", Duration.ofMinutes(12)))
+                .isEmpty();
+
+        assertThat(waited).containsExactly(Duration.ZERO, Duration.ofMinutes(5), Duration.ofMinutes(10));
+    }
+
+    /** The last renewal has the first ending, and the refusal of the next one has the second. */
+    @ParameterizedTest
+    @CsvSource({
+        "MAX_HOLD, NONE, maxHold",
+        "REVOKED, OTHER, revoked",
+        "NONE, REVOKED, revoked",
+        "MAX_HOLD, OTHER, any words"
+    })
+    void lostLeaseSaysWhatHasEndedIt(Ending announced, Ending reported, String expected) {
+        AtomicInteger renewals = new AtomicInteger();
+        AtomicReference<Runnable> renew = new AtomicReference<>(() -> {});
+        Holdfast holdfast = client(
+                (method, _) -> CompletableFuture.completedFuture(
+                        method.equals("renew") && renewals.incrementAndGet() > 1
+                                ? new NotHeld("any words", false, reported)
+                                : new Held(
+                                        "id",
+                                        1,
+                                        0,
+                                        Duration.ZERO,
+                                        LONG,
+                                        false,
+                                        false,
+                                        Map.of(),
+                                        Duration.ZERO,
+                                        method.equals("renew") ? announced : Ending.NONE)),
+                renew::set);
+
+        assertThatThrownBy(() -> holdfast.withKey("orders", "order-7", LONG, _ -> {
+                    renew.get().run();
+                    renew.get().run();
+                }))
+                .isInstanceOf(LeaseLostException.class)
+                .hasMessageContainingAll("key \"order-7\" of lock \"orders\"", expected);
+    }
+
+    @Test
+    void lostLeaseThatIsNeverClosedDoesNotLeak() throws Exception {
+        Holdfast holdfast = client((method, _) -> CompletableFuture.completedFuture(
+                method.equals("acquire")
+                        ? new Held("id", 1, 0, Duration.ZERO, Duration.ofSeconds(1), false)
+                        : new NotHeld("lost", false)));
+        WeakReference<Lease> lease =
+                new WeakReference<>(holdfast.acquire("orders", "order-7", LONG).orElseThrow());
+
+        await().atMost(LONG).until(() -> {
+            System.gc();
+            return lease.get() == null;
+        });
+
+        assertThat(holdfast.holds("orders", "order-7")).isFalse();
     }
 
     @Test
@@ -205,7 +292,7 @@ class HoldfastTest {
                     }
                 }))
                 .isInstanceOf(LeaseLostException.class)
-                .hasMessageContaining("orders/order-7");
+                .hasMessageContaining("key \"order-7\" of lock \"orders\"");
     }
 
     @Test
@@ -323,13 +410,20 @@ class HoldfastTest {
 
     /** @param listeners gets what each lease wants to run when the sidecar has an event */
     private static Holdfast client(Answers answers, Consumer<Runnable> listeners) {
-        return new Holdfast((Sidecar) Proxy.newProxyInstance(
+        return new Holdfast(sidecar(answers, listeners));
+    }
+
+    private static Sidecar sidecar(Answers answers, Consumer<Runnable> listeners) {
+        return (Sidecar) Proxy.newProxyInstance(
                 Sidecar.class.getClassLoader(), new Class<?>[] {Sidecar.class}, (proxy, method, arguments) -> {
+                    if (method.getReturnType() == void.class) {
+                        return null;
+                    }
                     if (method.getReturnType() != Runnable.class) {
                         return answers.to(method.getName(), arguments);
                     }
                     listeners.accept((Runnable) arguments[2]);
                     return (Runnable) () -> {};
-                }));
+                });
     }
 }

@@ -8,6 +8,7 @@ import dev.holdfast.client.Sidecar.WaitOptions;
 import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
@@ -52,5 +53,19 @@ class InMemoryLocksTest extends HoldfastContract {
         sidecar.release("orders", part, Duration.ZERO).get();
 
         assertThat(sidecar.renew("orders", all).get()).isInstanceOf(NotHeld.class);
+    }
+
+    @Test
+    void laterRequestOfACallGetsThePlaceOfItsFirst() throws Exception {
+        Sidecar sidecar = locks.newSidecar();
+        Held holder =
+                (Held) sidecar.acquire("orders", "k", WaitOptions.atMost(LONG)).get();
+        var newcomer = sidecar.acquire("orders", "k", WaitOptions.atMost(LONG));
+        var returning = sidecar.acquire("orders", "k", WaitOptions.atMost(LONG).afterWaiting(Duration.ofMinutes(5)));
+
+        sidecar.release("orders", holder, Duration.ZERO).get();
+
+        assertThat(returning).isCompleted();
+        assertThat(newcomer).isNotDone();
     }
 }

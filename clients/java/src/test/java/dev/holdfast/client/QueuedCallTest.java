@@ -15,6 +15,7 @@ import java.net.URI;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
 import java.util.regex.Matcher;
@@ -76,7 +77,13 @@ class QueuedCallTest {
             String pid = "Holdfast-Pid: " + ProcessHandle.current().pid();
 
             sidecar.acquire("lock", "key", waitOptions);
-            assertThat(nextHeaders(server)).contains(pid).doesNotContain("Holdfast-Cancel: true");
+            assertThat(nextHeaders(server))
+                    .contains(pid)
+                    .doesNotContain("Holdfast-Cancel: true")
+                    .noneMatch(header -> header.startsWith("Holdfast-Waited-Ms"));
+
+            sidecar.acquire("lock", "key", waitOptions.afterWaiting(Duration.ofMinutes(5)));
+            assertThat(nextHeaders(server)).contains("Holdfast-Waited-Ms: 300000");
 
             sidecar.acquire("lock", "key", waitOptions.asCancellation());
             assertThat(nextHeaders(server)).contains("Holdfast-Cancel: true");

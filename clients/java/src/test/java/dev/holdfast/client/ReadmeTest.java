@@ -31,7 +31,7 @@ class ReadmeTest {
             import java.time.Duration;
 
             public class Program {
-                interface Bank { void pay(String order, long token); }
+                interface Orders { void markShipped(String order, long token); }
                 interface Database { void inTransaction(Runnable work); }
                 interface Prices { void refresh(long token); }
                 interface Reports { void write(long token); }
@@ -57,7 +57,7 @@ class ReadmeTest {
                 }
 
                 public static void main(String[] args) throws Exception {
-                    Bank bank = (order, token) -> System.out.println("paid " + order);
+                    Orders orders = (order, token) -> System.out.println("shipped " + order);
                     Database database = Runnable::run;
                     Prices prices = token -> System.out.println("refreshed");
                     java.time.Instant due = java.time.Instant.EPOCH;
@@ -116,7 +116,7 @@ class ReadmeTest {
                     .output();
             assertThat(output.lines())
                     .containsExactly(
-                            "paid order-7",
+                            "shipped order-7",
                             "refreshed",
                             "report 1",
                             "report 2",

@@ -125,7 +125,8 @@ final class QueueScenario implements Sidecar {
 
         Held grant() {
             Map<String, Long> tokens = keys.stream().collect(Collectors.toMap(key -> key, key -> 1L));
-            return new Held(name, 1, 0, Duration.ZERO, Duration.ofHours(1), false, false, tokens, Duration.ZERO);
+            return new Held(
+                    name, 1, 0, Duration.ZERO, Duration.ofHours(1), false, false, tokens, Duration.ZERO, Ending.NONE);
         }
     }
 

@@ -1,5 +1,6 @@
 package dev.holdfast.jdbc;
 
+import dev.holdfast.client.Quoting;
 import java.nio.charset.StandardCharsets;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
@@ -19,6 +20,11 @@ record Fence(String lockName, long token, FenceTable table) {
      */
     static final Comparator<Fence> ROW_LOCKING_ORDER =
             Comparator.comparing(Fence::lockName).thenComparingLong(Fence::token);
+
+    /** Returns the lock name for messages. It may contain a key, which is any text. */
+    String quotedName() {
+        return Quoting.quote(lockName);
+    }
 
     /**
      * Returns the key of the PostgreSQL advisory lock that this holder's transactions take when their token is checked.

@@ -138,7 +138,7 @@ abstract sealed class FenceSession permits PostgresSession, MySqlSession, H2Sess
             throws SQLException {
         if (timeoutCount >= MAX_ROW_LOCK_TIMEOUTS_WHEN_STORING_TOKEN) {
             throw new SQLTransientException(
-                    "the last holder of " + previousHolderFence.lockName()
+                    "the last holder of " + previousHolderFence.quotedName()
                             + " has a transaction open; try again when it has ended,"
                             + " and let the database end idle sessions",
                     sqlState(timeout),
@@ -149,7 +149,7 @@ abstract sealed class FenceSession permits PostgresSession, MySqlSession, H2Sess
     /** Returns the error for a token that cannot be read back after repeated attempts to store it. */
     final SQLException tokenNotPersistedError(Fence fence, @Nullable SQLException cause) {
         return new SQLNonTransientException(
-                "the table " + fence.table().name() + " does not keep the token of " + fence.lockName()
+                "the table " + fence.table().name() + " does not keep the token of " + fence.quotedName()
                         + "; it must keep names whole and tell capitals from small letters: " + createTableSql(fence),
                 cause);
     }
@@ -239,7 +239,7 @@ abstract sealed class FenceSession permits PostgresSession, MySqlSession, H2Sess
                 long token = rows.next() ? rows.getLong(1) : NO_TOKEN;
                 if (token != NO_TOKEN && rows.next()) {
                     throw new SQLNonTransientException(
-                            "the table " + fence.table().name() + " has several rows for " + fence.lockName()
+                            "the table " + fence.table().name() + " has several rows for " + fence.quotedName()
                                     + "; it needs a primary key: " + createTableSql(fence));
                 }
                 return token;
@@ -259,7 +259,7 @@ abstract sealed class FenceSession permits PostgresSession, MySqlSession, H2Sess
             return new StaleTokenException(fence);
         }
         return new SQLNonTransientException("this connection does not find token " + fence.token() + " of "
-                + fence.lockName() + " in the table " + fence.table().name()
+                + fence.quotedName() + " in the table " + fence.table().name()
                 + ", where FencedDataSource.run has stored it."
                 + " If the row was deleted, or lost in a failover, call run again."
                 + " If this is a replica, read from the primary."

@@ -91,7 +91,8 @@ public final class FencedDataSource implements DataSource {
      * seconds and then fails.
      *
      * @param lease the lock that guards all of this work
-     * @throws StaleTokenException if a newer holder has already used this database
+     * @throws StaleTokenException if a newer holder has already used this database, or if the lease has ended by the time
+     *     its token is stored
      * @throws SQLFeatureNotSupportedException if this kind of database does not support fencing
      * @throws SQLException if the token cannot be stored, for example inside a JTA transaction
      * @throws IllegalStateException if this call would add a lease to guarded work that has a transaction open
@@ -106,7 +107,10 @@ public final class FencedDataSource implements DataSource {
      */
     public <E extends Exception> void run(Shard shard, Work<E> work) throws E, SQLException {
         storeTokensAndRunFenced(
-                List.of(new PendingFence(new Fence(shard.fence(), shard.fencingToken(), table), shard::isHeld)), work);
+                List.of(new PendingFence(
+                        new Fence(shard.fence(), shard.fencingToken(), table),
+                        () -> shard.isHeld() || shard.isHandingOver())),
+                work);
     }
 
     /**
@@ -125,7 +129,8 @@ public final class FencedDataSource implements DataSource {
     }
 
     private PendingFence pendingFenceFor(Lease lease) {
-        return new PendingFence(new Fence(lease.fence(), lease.fencingToken(), table), lease::isHeld);
+        return new PendingFence(
+                new Fence(lease.fence(), lease.fencingToken(), table), () -> lease.isHeld() || lease.isHandingOver());
     }
 
     /**
@@ -145,7 +150,17 @@ public final class FencedDataSource implements DataSource {
         if (!outer.fences().isEmpty()) {
             requireNoOpenTransaction(added.get(0).fence());
         }
-        threadFences.set(storeTokens(added, outer));
+        ThreadFences fences = storeTokens(added, outer);
+        // A lease may have ended during the wait for a connection or for the token's row. Its token can still be the
+        // newest in the database, so the work would run beside that of the next holder. A commit needs no such check:
+        // it
+        // precedes the next holder's first read, and a rollback would only lose the record of finished work.
+        for (PendingFence each : added) {
+            if (!each.isLockHeld().getAsBoolean()) {
+                throw StaleTokenException.ofEndedLease(each.fence());
+            }
+        }
+        threadFences.set(fences);
         try {
             work.run();
         } finally {
@@ -173,7 +188,8 @@ public final class FencedDataSource implements DataSource {
         for (HeldConnection connection : heldConnections.forCurrentThread()) {
             if (connection.isInTransaction()) {
                 throw new IllegalStateException("this thread has a transaction open, which the token of "
-                        + added.lockName() + " cannot guard; take all locks first, and begin the transaction inside the"
+                        + added.quotedName()
+                        + " cannot guard; take all locks first, and begin the transaction inside the"
                         + " innermost run, as in run(first, () -> run(second, () -> transaction)) or"
                         + " run(leases, () -> transaction)");
             }

@@ -9,7 +9,7 @@ import java.util.function.BooleanSupplier;
 /**
  * A {@link Fence} (a lock name and its fencing token) whose token has yet to be stored in the database.
  *
- * @param isLockHeld checks whether this process still holds the lock
+ * @param isLockHeld checks whether this process still holds the lock, which it also does during a hand-over
  */
 record PendingFence(Fence fence, BooleanSupplier isLockHeld) {
 

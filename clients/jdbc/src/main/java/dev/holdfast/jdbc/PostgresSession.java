@@ -161,7 +161,7 @@ final class PostgresSession extends FenceSession {
             }
             if (timeoutCount >= MAX_LOCK_TIMEOUTS_WITHOUT_TERMINATE_PRIVILEGE) {
                 throw new SQLTransientException(
-                        "the last holder of " + previous.lockName()
+                        "the last holder of " + previous.quotedName()
                                 + " has a transaction open, and this role may not end"
                                 + " its session; use one role in all pods, grant pg_signal_backend,"
                                 + " or set idle_in_transaction_session_timeout",
@@ -264,9 +264,10 @@ final class PostgresSession extends FenceSession {
     private void requireTokensOnReplica(List<Fence> fences) throws SQLException {
         for (Fence fence : fences) {
             if (readStoredToken(fence) < fence.token()) {
-                throw new SQLTransientException("this replica may lack writes of the last holder of " + fence.lockName()
-                        + ", because it does not have token " + fence.token()
-                        + " yet; in FencedDataSource.run, read from the primary");
+                throw new SQLTransientException(
+                        "this replica may lack writes of the last holder of " + fence.quotedName()
+                                + ", because it does not have token " + fence.token()
+                                + " yet; in FencedDataSource.run, read from the primary");
             }
         }
     }

@@ -12,6 +12,7 @@ import dev.holdfast.client.Holdfast;
 import dev.holdfast.client.InMemoryLocks;
 import dev.holdfast.client.Lease;
 import dev.holdfast.client.Shard;
+import java.lang.reflect.Proxy;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.sql.Connection;
@@ -44,6 +45,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.springframework.jdbc.core.JdbcTemplate;
+import org.springframework.jdbc.datasource.DelegatingDataSource;
 import org.springframework.jdbc.datasource.DriverManagerDataSource;
 import org.springframework.jdbc.support.JdbcTransactionManager;
 import org.springframework.transaction.support.TransactionTemplate;
@@ -115,10 +117,54 @@ abstract class DatabaseContract {
             assertThatThrownBy(() -> fenced.run(old.get(1), () -> {}))
                     .isInstanceOf(StaleTokenException.class)
                     .hasMessageContaining("outbox#1");
-            fenced.run(old.get(0), () -> {}); // Its token is lower than that of shard 1.
+            // Its token is lower than that of shard 1, but is the newest of shard 0.
+            assertThatThrownBy(() -> fenced.run(old.get(0), () -> {})).hasMessageContaining("has ended");
             fenced.run(next.get(0), () -> {});
-            assertThatThrownBy(() -> fenced.run(old.get(0), () -> {})).isInstanceOf(StaleTokenException.class);
+            assertThatThrownBy(() -> fenced.run(old.get(0), () -> {}))
+                    .isInstanceOf(StaleTokenException.class)
+                    .hasMessageContaining("a newer holder");
         }
+    }
+
+    @Test
+    void holderWhoseLeaseEndsWhileItWaitsForTheRowDoesNotStart() throws Exception {
+        fenced.run(lease, () -> {});
+        lease.close();
+        Lease next = acquire("order-7");
+        // The lease ends at the last moment: when the statement that waits for the row has returned it.
+        FencedDataSource slow = new FencedDataSource(new DelegatingDataSource(plain) {
+            @Override
+            public Connection getConnection() throws SQLException {
+                Connection connection = super.getConnection();
+                return (Connection) Proxy.newProxyInstance(
+                        getClass().getClassLoader(), new Class<?>[] {Connection.class}, (_, method, arguments) -> {
+                            if (method.getName().equals("close")) {
+                                next.close();
+                            }
+                            return method.invoke(connection, arguments);
+                        });
+            }
+        });
+        List<String> payments = new ArrayList<>();
+
+        assertThatThrownBy(() -> slow.run(next, () -> payments.add("invoice")))
+                .isInstanceOf(StaleTokenException.class)
+                .hasMessageContaining("has ended");
+
+        assertThat(payments).isEmpty();
+    }
+
+    @Test
+    void holderThatIsHandingOverMayFinishItsStep() throws Exception {
+        InMemoryLocks locks = new InMemoryLocks();
+        try (Lease leaving = locks.pod().tryAcquire("reports", "daily").orElseThrow()) {
+            locks.handOver("reports");
+            assertThat(leaving.isHeld()).isFalse();
+
+            fenced.run(leaving, () -> commit("last"));
+        }
+
+        assertThat(reports()).containsExactly("last");
     }
 
     Lease acquire(String key) throws InterruptedException {

@@ -96,7 +96,7 @@ class ReadmeSamplesTest {
                 void sendAll(int shard, int of) throws Exception { if (shard == 0) work.run(); }
 
                 public Void call() throws Exception {
-                    var shop = this; var bank = this; var outbox = this;
+                    var shop = this; var ledger = this; var outbox = this;
                     String from = "alice", to = "bob";
                     int amount = 1;
                     %s

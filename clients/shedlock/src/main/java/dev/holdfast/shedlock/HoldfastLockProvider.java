@@ -3,6 +3,7 @@ package dev.holdfast.shedlock;
 import dev.holdfast.client.Holdfast;
 import dev.holdfast.client.HoldfastException;
 import dev.holdfast.client.Lease;
+import dev.holdfast.client.Quoting;
 import java.lang.System.Logger;
 import java.lang.System.Logger.Level;
 import java.time.Duration;
@@ -20,7 +21,7 @@ import net.javacrumbs.shedlock.support.LockException;
  *
  * <p>A task that is running in another pod is skipped without waiting. If a pod dies, its locks become free after the
  * {@code leaseDuration} of the DistributedLock, even if {@code lockAtMostFor} is longer. A running task that loses its
- * lock reacquires it, but not beyond {@code lockAtMostFor} or the lock's {@code maxHold}.
+ * lock reacquires it, but not beyond {@code lockAtMostFor} or the lock's {@code maxHold}, and not after a revocation.
  */
 public final class HoldfastLockProvider implements ExtensibleLockProvider {
 
@@ -63,7 +64,7 @@ public final class HoldfastLockProvider implements ExtensibleLockProvider {
             Thread.currentThread().interrupt();
             return Optional.empty();
         } catch (HoldfastException e) {
-            throw new LockException("cannot lock " + terms.getName(), e);
+            throw new LockException("cannot lock " + Quoting.quote(terms.getName()), e);
         }
     }
 
@@ -78,7 +79,7 @@ public final class HoldfastLockProvider implements ExtensibleLockProvider {
 
     static void requireSupportedLockAtLeastFor(LockConfiguration terms) {
         if (terms.getLockAtLeastFor().compareTo(MAX_TIME_LOCKED_AFTER_RELEASE) > 0) {
-            throw new LockException("cannot lock " + terms.getName() + " for a lockAtLeastFor of "
+            throw new LockException("cannot lock " + Quoting.quote(terms.getName()) + " for a lockAtLeastFor of "
                     + terms.getLockAtLeastFor() + "; use 24 hours at most, and schedule a rarer task with cron");
         }
     }
@@ -103,7 +104,7 @@ public final class HoldfastLockProvider implements ExtensibleLockProvider {
             unlockedExtendedOrExpired = unlockedOrExtended
                     .orTimeout(config.getLockAtMostFor().toNanos(), TimeUnit.NANOSECONDS)
                     .exceptionallyAsync(timeout -> {
-                        LOG.log(Level.WARNING, "{0} was unlocked, because lockAtMostFor has passed", config.getName());
+                        LOG.log(Level.WARNING, "{0} was unlocked, because lockAtMostFor has passed", key.toString());
                         key.close();
                         return null;
                     });

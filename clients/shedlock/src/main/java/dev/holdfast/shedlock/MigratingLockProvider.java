@@ -1,5 +1,6 @@
 package dev.holdfast.shedlock;
 
+import dev.holdfast.client.Quoting;
 import java.time.Duration;
 import java.util.Optional;
 import net.javacrumbs.shedlock.core.AbstractSimpleLock;
@@ -85,7 +86,7 @@ public final class MigratingLockProvider implements ExtensibleLockProvider {
         // than those of the previous provider's lock, so Holdfast's lock is the last to become free.
         Optional<SimpleLock> holdfastLock = provisional.get().extend(atMost, terms.getLockAtLeastFor());
         if (holdfastLock.isEmpty()) {
-            LockException lost = new LockException("cannot lock " + terms.getName()
+            LockException lost = new LockException("cannot lock " + Quoting.quote(terms.getName())
                     + ": Holdfast's lock was lost while the previous provider took its own; see the earlier warning");
             try {
                 unlockPreviousProviderForSkippedTask(lockOfPreviousProvider.get(), terms);

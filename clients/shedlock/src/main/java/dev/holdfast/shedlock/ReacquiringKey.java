@@ -3,9 +3,11 @@ package dev.holdfast.shedlock;
 import dev.holdfast.client.Holdfast;
 import dev.holdfast.client.HoldfastException;
 import dev.holdfast.client.Lease;
+import dev.holdfast.client.Quoting;
 import java.lang.System.Logger;
 import java.lang.System.Logger.Level;
 import java.time.Duration;
+import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
@@ -20,7 +22,7 @@ import org.jspecify.annotations.Nullable;
  * another pod's run nor that run's {@code lockAtLeastFor}.
  *
  * <p>The lock's {@code maxHold} limits how long a key may be held. The sidecar applies it to each lease separately, so
- * this class enforces it from the first acquisition.
+ * this class enforces it from the first acquisition. A key whose lease was revoked is not reacquired either.
  */
 final class ReacquiringKey {
 
@@ -31,6 +33,8 @@ final class ReacquiringKey {
 
     /** The shortest time for which the sidecar can keep a released key locked ({@code keepFor}). */
     private static final Duration MIN_TIME_LOCKED_AFTER_RELEASE = Duration.ofSeconds(1);
+
+    private static final String MAX_HOLD_HAS_PASSED = "the lock's maxHold has passed";
 
     private final Holdfast holdfast;
     private final String lockName;
@@ -82,7 +86,10 @@ final class ReacquiringKey {
             return;
         }
         if (canRedisEnforceDelay) {
-            LOG.log(Level.WARNING, "{0} could not be kept for lockAtLeastFor, so another pod may run it again", key);
+            LOG.log(
+                    Level.WARNING,
+                    "{0} could not be kept for lockAtLeastFor, so another pod may run it again",
+                    toString());
             startReacquiring(last);
         }
         scheduleUnlessClosed(deadline - System.nanoTime(), this::close);
@@ -117,11 +124,8 @@ final class ReacquiringKey {
         lease = next;
         reacquireThread = null;
         notifyAll();
-        // Keep renewing the lease after the Holdfast client is closed, because the scheduler may let the task finish
-        // during shutdown.
-        next.onClientClose(() -> {});
         next.lost().thenAccept(reason -> {
-            LOG.log(Level.WARNING, "the lock of {0} was lost, so another pod may run it now: {1}", key, reason);
+            LOG.log(Level.WARNING, "{0} was lost, so another pod may run it now: {1}", toString(), reason);
             startReacquiring(next);
         });
         return true;
@@ -139,14 +143,14 @@ final class ReacquiringKey {
     private void reacquire(Lease lost) {
         closeWhenMaxHoldHasPassed();
         try {
-            if (retryUntilPresent(() -> Optional.of(lost.wasEndedByMaxHold()))) {
-                warnOfMaxHoldAndClose();
+            if (retryUntilPresent(() -> Optional.of(lost.wasEndedByMaxHoldOrRevocation()))) {
+                warnAndClose(lost.wasRevoked() ? "its lease was revoked" : MAX_HOLD_HAS_PASSED);
                 return;
             }
             lost.close();
             Lease next = retryUntilPresent(() -> holdfast.acquire(lockName, key, ACQUIRE_TIMEOUT));
             if (trySetCurrentLease(next)) {
-                LOG.log(Level.INFO, "the lock of {0} is held again", key);
+                LOG.log(Level.INFO, "{0} is held again", toString());
                 closeWhenMaxHoldHasPassed();
             } else {
                 next.close();
@@ -170,7 +174,7 @@ final class ReacquiringKey {
                     return result.get();
                 }
             } catch (HoldfastException e) {
-                LOG.log(level, "the lock of {0} cannot be acquired again yet: {1}", key, e.getMessage());
+                LOG.log(level, "{0} cannot be acquired again yet: {1}", toString(), e.getMessage());
                 level = Level.DEBUG;
                 Thread.sleep(RETRY_DELAY.toMillis());
             }
@@ -188,13 +192,13 @@ final class ReacquiringKey {
             if (remainingNanos > 0) {
                 scheduleUnlessClosed(remainingNanos, this::closeWhenMaxHoldHasPassed);
             } else {
-                warnOfMaxHoldAndClose();
+                warnAndClose(MAX_HOLD_HAS_PASSED);
             }
         });
     }
 
-    private void warnOfMaxHoldAndClose() {
-        LOG.log(Level.WARNING, "{0} stays unlocked, because the maxHold of {1} has passed", key, lockName);
+    private void warnAndClose(String reason) {
+        LOG.log(Level.WARNING, "{0} stays unlocked, because {1}", toString(), reason);
         close();
     }
 
@@ -208,5 +212,10 @@ final class ReacquiringKey {
                         action.run();
                     }
                 });
+    }
+
+    @Override
+    public String toString() {
+        return Quoting.describeKeys(lockName, List.of(key));
     }
 }

@@ -1,14 +1,18 @@
 package dev.holdfast.shedlock;
 
+import java.util.regex.Pattern;
+import dev.holdfast.kit.HttpCalls;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import dev.holdfast.client.Quoting;
 import dev.holdfast.kit.CommandLine;
 import dev.holdfast.kit.Jdk;
 import dev.holdfast.kit.Signals;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.List;
 import java.util.Optional;
 import net.javacrumbs.shedlock.core.ClockProvider;
 import net.javacrumbs.shedlock.core.LockConfiguration;
@@ -61,28 +65,41 @@ class ReacquisitionTest {
 
         pods.sidecars.get(0).signal("STOP");
         try {
-            log.awaitMessage("nightly was lost");
-            log.awaitMessage("overdue was unlocked");
+            log.awaitMessage(key("orders", "nightly") + " was lost");
+            log.awaitMessage(key("orders", "overdue") + " was unlocked");
         } finally {
             pods.sidecars.get(0).signal("CONT");
         }
 
-        log.awaitMessage("nightly is held again");
+        log.awaitMessage(key("orders", "nightly") + " is held again");
         assertThat(lock(1, "orders", "nightly")).isEmpty();
         running.unlock();
         assertBecomesFree("orders", "nightly");
         assertBecomesFree("orders", "overdue");
-        assertThat(log.count("overdue is held again")).isZero();
+        assertThat(log.count(key("orders", "overdue") + " is held again")).isZero();
     }
 
     @Test
     void lockThatMaxHoldHasEndedStaysFree() {
         SimpleLock running = lock(0, "brief", "slow").orElseThrow();
 
-        log.awaitMessage("slow stays unlocked");
+        log.awaitMessage(key("brief", "slow") + " stays unlocked");
 
         assertThat(log.count("held again")).isZero();
         assertBecomesFree("brief", "slow");
+        assertThat(running.extend(Duration.ofHours(1), Duration.ZERO)).isEmpty();
+    }
+
+    @Test
+    void lockThatWasRevokedStaysFree() {
+        SimpleLock running = lock(0, "orders", "stuck").orElseThrow();
+        String token = Pattern.compile("\"fencingToken\":\\d+").matcher(pods.state("stuck")).results().findFirst().orElseThrow().group();
+
+        assertThat(HttpCalls.send("POST", pods.sidecars.get(0).baseUrl() + "/v1/locks/orders/revoke", "{\"key\":\"stuck\"," + token + "}").statusCode()).isEqualTo(200);
+
+        log.awaitMessage(key("orders", "stuck") + " stays unlocked, because its lease was revoked");
+        assertThat(log.count("held again")).isZero();
+        assertBecomesFree("orders", "stuck");
         assertThat(running.extend(Duration.ofHours(1), Duration.ZERO)).isEmpty();
     }
 
@@ -108,7 +125,9 @@ class ReacquisitionTest {
             // The sidecar counts from the reacquisition, so it would have ended these leases later.
             assertThat(pods.sidecars.get(0).log().lines())
                     .noneMatch(line -> line.contains("limited") && line.contains("max-hold"));
-            assertThat(Files.readString(output)).contains("maxHold of brief", "maxHold of limited");
+            assertThat(Files.readString(output))
+                    .contains(
+                            key("brief", "endless") + " stays unlocked", key("limited", "endless") + " stays unlocked");
             assertThat(lock(1, "orders", "endless")).isEmpty();
         } finally {
             application.destroyForcibly();
@@ -121,14 +140,18 @@ class ReacquisitionTest {
         long killed = System.nanoTime();
 
         pods.sidecars.get(0).kill();
-        await().atMost(PATIENCE).until(() -> log.count("hourly cannot be acquired again") >= 2);
+        await().atMost(PATIENCE).until(() -> log.count(key("orders", "hourly") + " cannot be acquired again") >= 2);
         pods.sidecars.get(0).restart();
 
-        log.awaitMessage("hourly is held again");
-        assertThat(log.count("hourly cannot be acquired again"))
+        log.awaitMessage(key("orders", "hourly") + " is held again");
+        assertThat(log.count(key("orders", "hourly") + " cannot be acquired again"))
                 .isLessThan(Duration.ofNanos(System.nanoTime() - killed).toMillis() / 500);
         assertThat(lock(1, "orders", "hourly")).isEmpty();
         running.unlock();
+    }
+
+    private static String key(String lock, String task) {
+        return Quoting.describeKeys(lock, List.of(task));
     }
 
     private Optional<SimpleLock> lock(int pod, String lock, String task) {

@@ -2,9 +2,12 @@ package dev.holdfast.spring;
 
 import dev.holdfast.client.Holdfast;
 import dev.holdfast.client.Lease;
+import dev.holdfast.client.Quoting;
+import dev.holdfast.client.Work;
 import java.lang.reflect.Method;
 import java.lang.reflect.UndeclaredThrowableException;
 import java.sql.SQLException;
+import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
@@ -103,18 +106,21 @@ final class GuardAdvisor extends StaticMethodMatcherPointcutAdvisor {
 
     private @Nullable Object invokeLocked(MethodInvocation invocation, GuardedMethod guardedMethod, String key)
             throws Exception {
-        boolean isAfterTransactionCompletion = OptionalLibrary.SPRING_TRANSACTIONS.isPresent()
+        boolean guardsRows = guardsRows(invocation, guardedMethod, key);
+        boolean isAfterTransactionCompletion = guardsRows
+                && OptionalLibrary.SPRING_TRANSACTIONS.isPresent()
                 && TransactionChecks.requireNoOpenTransaction(guardedMethod.method());
-        boolean refreshesJpaSessions = OptionalLibrary.JPA.isPresent() && !isAfterTransactionCompletion;
+        boolean refreshesJpaSessions = guardsRows && OptionalLibrary.JPA.isPresent() && !isAfterTransactionCompletion;
         if (refreshesJpaSessions) {
             OpenJpaSessions.releaseConnectionsBeforeWaitingForKey(guardedMethod.method());
         }
         GuardedCall locked = new GuardedCall(invocation, refreshesJpaSessions);
         try {
-            if (!holdfast.get().tryWithKey(guardedMethod.lockName(), key, guardedMethod.waitFor(), locked::runFenced)) {
-                throw new KeyHeldException("another caller has held " + guardedMethod.lockName() + '/' + key
-                        + " for all of waitFor, " + guardedMethod.waitFor().toMillis() + " ms");
-            }
+            runWithKey(
+                    holdfast.get().guardsRows(guardsRows),
+                    guardedMethod,
+                    key,
+                    guardsRows ? locked::runFenced : locked::invokeMethod);
         } catch (InterruptedException | SQLException e) {
             throw locked.asDeclaredException(e);
         } finally {
@@ -123,6 +129,32 @@ final class GuardAdvisor extends StaticMethodMatcherPointcutAdvisor {
             }
         }
         return locked.result;
+    }
+
+    private boolean guardsRows(MethodInvocation invocation, GuardedMethod guardedMethod, String key) throws Exception {
+        if (!guardedMethod.guardsRows() || !OptionalLibrary.SPRING_TRANSACTIONS.isPresent()) {
+            return guardedMethod.guardsRows();
+        }
+        try {
+            return !TransactionChecks.isInTestTransaction()
+                    && !(TransactionChecks.isWritableTransactionOpen()
+                            && holdfast.get().allowsSeveralHolders(guardedMethod.lockName(), key));
+        } catch (InterruptedException e) {
+            throw new GuardedCall(invocation, /* refreshesJpaSessions= */ false).asDeclaredException(e);
+        }
+    }
+
+    private static void runWithKey(Holdfast client, GuardedMethod guardedMethod, String key, Work<Exception> work)
+            throws Exception {
+        String lock = guardedMethod.lockName();
+        Duration wait = guardedMethod.waitFor();
+        if (!(wait.isZero() ? client.tryWithKey(lock, key, wait, work) : client.withKey(lock, key, wait, work))) {
+            throw new KeyHeldException("another caller still holds " + Quoting.describeKeys(lock, List.of(key))
+                    + " after waitFor, " + wait.toMillis() + " ms"
+                    + (client.holds(lock, key)
+                            ? "; the holder is in this process, so if this call is nested in its work, it has waited for itself"
+                            : ""));
+        }
     }
 
     /** One invocation of a {@link Locked} or {@link LeaderOnly} method, which runs once its lease is held. */

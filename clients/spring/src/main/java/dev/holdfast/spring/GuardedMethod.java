@@ -31,7 +31,8 @@ import org.springframework.util.ReflectionUtils;
  *
  * @param keyExpression the expression that computes the key, or empty for {@link LeaderOnly}
  */
-record GuardedMethod(Method method, String lockName, Optional<KeyExpression> keyExpression, Duration waitFor) {
+record GuardedMethod(
+        Method method, String lockName, Optional<KeyExpression> keyExpression, Duration waitFor, boolean guardsRows) {
 
     private static final Set<String> ASYNC_RESPONSE_TYPE_NAMES =
             Set.of("DeferredResult", "WebAsyncTask", "ResponseBodyEmitter", "SseEmitter", "StreamingResponseBody");
@@ -56,14 +57,15 @@ record GuardedMethod(Method method, String lockName, Optional<KeyExpression> key
                     !hasAsyncOrLazyResult(method),
                     "its work goes on after it has returned; wait for the work in the method, and return a plain result");
             if (locked != null) {
-                if (OptionalLibrary.SPRING_TRANSACTIONS.isPresent()) {
+                if (OptionalLibrary.SPRING_TRANSACTIONS.isPresent() && locked.guardsRows()) {
                     TransactionChecks.validateTransactionalListener(method);
                 }
                 return new GuardedMethod(
                         method,
                         resolveLockName(locked.lock(), StarterProperties.MUTEX_LOCK_NAME_PROPERTY, environment),
                         Optional.of(new KeyExpression(environment.resolveRequiredPlaceholders(locked.key()), method)),
-                        parseWaitFor(environment.resolveRequiredPlaceholders(locked.waitFor())));
+                        parseWaitFor(environment.resolveRequiredPlaceholders(locked.waitFor())),
+                        locked.guardsRows());
             }
             require(method.getReturnType() == void.class, "a standby would have no result; make the method void");
             require(
@@ -75,7 +77,8 @@ record GuardedMethod(Method method, String lockName, Optional<KeyExpression> key
                     method,
                     resolveLockName(name, StarterProperties.LEADER_LOCK_NAME_PROPERTY, environment),
                     Optional.empty(),
-                    Duration.ZERO);
+                    Duration.ZERO,
+                    /* guardsRows= */ true);
         } catch (IllegalArgumentException e) {
             throw cannotGuardError(method, String.valueOf(e.getMessage()));
         }

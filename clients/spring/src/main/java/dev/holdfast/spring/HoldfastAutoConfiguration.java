@@ -43,6 +43,11 @@ public class HoldfastAutoConfiguration {
     }
 
     @Bean
+    KeyWorkShutdown holdfastKeyWorkShutdown(ObjectProvider<Holdfast> clients) {
+        return new KeyWorkShutdown(clients);
+    }
+
+    @Bean
     LockConfigurationCheck holdfastLockCheck(
             ObjectProvider<Holdfast> clients,
             Environment environment,
@@ -75,17 +80,14 @@ public class HoldfastAutoConfiguration {
                 : Optional.empty();
     }
 
-    /**
-     * Registers {@link LostUpdateWarnings}, which warns if the application acquires a lock too late or releases it too
-     * early to protect a database transaction.
-     */
+    /** Keeps keys from being released before the commit of a transaction. */
     @Configuration(proxyBeanMethods = false)
     @ConditionalOnClass(TransactionSynchronizationManager.class)
     static class TransactionBeans {
 
         @Bean
-        static LostUpdateWarnings holdfastKeyWarnings() {
-            return new LostUpdateWarnings();
+        static SpringTransactions holdfastTransactions() {
+            return new SpringTransactions();
         }
     }
 

@@ -2,19 +2,21 @@ package dev.holdfast.spring;
 
 import dev.holdfast.client.Holdfast;
 import dev.holdfast.client.Lease;
+import dev.holdfast.client.Quoting;
 import java.lang.System.Logger;
 import java.lang.System.Logger.Level;
 import java.time.Duration;
 import java.util.ConcurrentModificationException;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.Condition;
 import java.util.concurrent.locks.Lock;
-import java.util.concurrent.locks.ReentrantLock;
 import org.jspecify.annotations.Nullable;
 import org.springframework.integration.support.locks.ExpirableLockRegistry;
 import org.springframework.integration.support.locks.RenewableLockRegistry;
@@ -22,6 +24,9 @@ import org.springframework.integration.support.locks.RenewableLockRegistry;
 /**
  * A Spring Integration lock registry that stores each lock as a key of a DistributedLock of mode Mutex. The locks are
  * reentrant, and are renewed while they are held. Thread-safe.
+ *
+ * <p>A lock that is unlocked inside a writable transaction is released when that transaction has ended, so that the
+ * next holder sees the commit. Until then, its thread can lock it again.
  *
  * <p>If a lock is lost, its thread is interrupted before another process can hold the lock. For leader election, use
  * {@link HoldfastLeaderInitiator}. Spring's {@code LockRegistryLeaderInitiator} unlocks before it publishes the
@@ -90,7 +95,7 @@ public final class HoldfastLockRegistry implements ExpirableLockRegistry, Renewa
     public void renewLock(Object lockKey) {
         KeyLock held = locksByKey.get(lockKey.toString());
         if (held == null || !held.isHeldByCurrentThread()) {
-            throw new IllegalStateException("this thread does not hold " + lockKey);
+            throw new IllegalStateException("this thread does not hold " + describe(lockKey.toString()));
         }
     }
 
@@ -101,6 +106,10 @@ public final class HoldfastLockRegistry implements ExpirableLockRegistry, Renewa
     public void renewLock(Object lockKey, Duration ttl) {
         warnThatTtlIsIgnored();
         renewLock(lockKey);
+    }
+
+    private String describe(String key) {
+        return Quoting.describeKeys(lockName, List.of(key));
     }
 
     private void warnThatTtlIsIgnored() {
@@ -135,23 +144,37 @@ public final class HoldfastLockRegistry implements ExpirableLockRegistry, Renewa
         private final Lock exposedLock =
                 DistributedLockAdapter.adapt(this, HoldfastLockRegistry.this::warnThatTtlIsIgnored);
 
-        /** The in-process lock, which lets only one thread use the lease and provides reentrancy. */
-        private final ReentrantLock localLock = new ReentrantLock();
+        /**
+         * Lets only one thread use the lease. It is no ReentrantLock, because JTA may end a transaction, and so release
+         * the key, on another thread.
+         */
+        private final Semaphore localPermit = new Semaphore(1);
 
         private volatile long lastUsedNanos = System.nanoTime();
+
+        // Guarded by this. The key is released when both counts are zero.
+        private @Nullable Thread owner;
         private @Nullable Lease lease;
+        private int holdCount;
+        private int pendingReleaseCount;
         private boolean hasInterruptedOwnerThread;
 
         KeyLock(String key) {
             this.key = key.isEmpty() ? EMPTY_KEY_SUBSTITUTE : key;
         }
 
-        boolean isHeldByCurrentThread() {
-            return localLock.isHeldByCurrentThread() && lease != null && lease.isHeld();
+        synchronized boolean isHeldByCurrentThread() {
+            return holdCount > 0
+                    && isOwnedByCurrentThread()
+                    && Objects.requireNonNull(lease).isHeld();
+        }
+
+        private synchronized boolean isOwnedByCurrentThread() {
+            return Thread.currentThread().equals(owner);
         }
 
         boolean isUnusedFor(long milliseconds) {
-            return !localLock.isLocked() && System.nanoTime() - lastUsedNanos > milliseconds * 1_000_000;
+            return localPermit.availablePermits() > 0 && System.nanoTime() - lastUsedNanos > milliseconds * 1_000_000;
         }
 
         @Override
@@ -196,10 +219,20 @@ public final class HoldfastLockRegistry implements ExpirableLockRegistry, Renewa
             }
         }
 
+        /**
+         * Tries to acquire the lock within the time, which also limits the takeover from a crashed holder. The sidecar
+         * completes that in the background, so that a later call gets the lock.
+         */
         @Override
         public boolean tryLock(long time, TimeUnit unit) throws InterruptedException {
             long startNanos = System.nanoTime();
-            if (!localLock.tryLock(time, unit)) {
+            if (Thread.interrupted()) {
+                throw new InterruptedException();
+            }
+            if (tryReenter()) {
+                return true;
+            }
+            if (!localPermit.tryAcquire(time, unit)) {
                 return false;
             }
             boolean isLocked = false;
@@ -211,45 +244,41 @@ public final class HoldfastLockRegistry implements ExpirableLockRegistry, Renewa
                 return isLocked;
             } finally {
                 if (!isLocked) {
-                    localLock.unlock();
+                    localPermit.release();
                 }
             }
         }
 
-        private boolean acquireLease(long waitNanos) throws InterruptedException {
-            if (localLock.getHoldCount() > 1) {
-                if (!isHeldByCurrentThread()) {
-                    throw new ConcurrentModificationException(key + " was lost while this thread held it");
-                }
-                return true;
+        private synchronized boolean tryReenter() {
+            if (!isOwnedByCurrentThread()) {
+                return false;
             }
+            if (!Objects.requireNonNull(lease).isHeld()) {
+                throw new ConcurrentModificationException(describe(key) + " was lost while this thread held it");
+            }
+            holdCount++;
+            return true;
+        }
+
+        private boolean acquireLease(long waitNanos) throws InterruptedException {
             Optional<Lease> acquired = holdfast.tryAcquire(lockName, key, Duration.ofNanos(waitNanos));
             acquired.ifPresent(held -> {
                 releaseAndFailIfSeveralHolders(held);
-                lease = held;
-                Thread owner = Thread.currentThread();
-                held.lost().thenRun(() -> interruptOwnerThread(held, owner));
-                held.onClientClose(() -> interruptOwnerThread(held, owner));
+                synchronized (this) {
+                    lease = held;
+                    owner = Thread.currentThread();
+                    holdCount = 1;
+                }
+                held.lost().thenRun(() -> interruptOwnerThread(held));
             });
             return acquired.isPresent();
         }
 
-        private synchronized void interruptOwnerThread(Lease lost, Thread owner) {
-            if (lease == lost) {
+        private synchronized void interruptOwnerThread(Lease lost) {
+            if (lease == lost && holdCount > 0) {
                 hasInterruptedOwnerThread = true;
-                owner.interrupt();
+                Objects.requireNonNull(owner).interrupt();
             }
-        }
-
-        /** Removes and returns the current lease, and clears the interrupt that its loss may have caused. */
-        private synchronized Lease detachLease() {
-            Lease last = Objects.requireNonNull(lease);
-            lease = null;
-            if (hasInterruptedOwnerThread) {
-                hasInterruptedOwnerThread = false;
-                Thread.interrupted(); // Clears an interrupt that the work did not notice.
-            }
-            return last;
         }
 
         /**
@@ -260,21 +289,49 @@ public final class HoldfastLockRegistry implements ExpirableLockRegistry, Renewa
          */
         @Override
         public void unlock() {
-            if (!localLock.isHeldByCurrentThread()) {
-                throw new IllegalMonitorStateException("this thread does not hold " + key);
+            boolean wasHeld;
+            synchronized (this) {
+                if (holdCount == 0 || !isOwnedByCurrentThread()) {
+                    throw new IllegalMonitorStateException("this thread does not hold " + describe(key));
+                }
+                wasHeld = isHeldByCurrentThread();
+                if (--holdCount > 0) {
+                    return;
+                }
+                if (hasInterruptedOwnerThread) {
+                    hasInterruptedOwnerThread = false;
+                    Thread.interrupted(); // Clears an interrupt that the work did not notice.
+                }
+                pendingReleaseCount++;
+            }
+            if (wasHeld
+                    && OptionalLibrary.SPRING_TRANSACTIONS.isPresent()
+                    && TransactionChecks.isWritableTransactionOpen()) {
+                TransactionChecks.runAfterCompletion(this::releaseUnlessInUse);
+            } else {
+                releaseUnlessInUse();
+            }
+            if (!wasHeld) {
+                throw new ConcurrentModificationException(describe(key) + " was lost before it was unlocked");
+            }
+        }
+
+        /** Completes one {@link #unlock}. The owner may have locked the key again, or await another transaction. */
+        private void releaseUnlessInUse() {
+            Lease last;
+            synchronized (this) {
+                if (--pendingReleaseCount > 0 || holdCount > 0) {
+                    return;
+                }
+                last = Objects.requireNonNull(lease);
+                lease = null;
+                owner = null;
             }
             try {
-                if (localLock.getHoldCount() == 1) {
-                    Lease last = detachLease();
-                    boolean wasHeld = last.isHeld();
-                    last.close();
-                    if (!wasHeld) {
-                        throw new ConcurrentModificationException(key + " was lost before it was unlocked");
-                    }
-                }
+                last.close();
             } finally {
                 lastUsedNanos = System.nanoTime();
-                localLock.unlock();
+                localPermit.release();
             }
         }
 

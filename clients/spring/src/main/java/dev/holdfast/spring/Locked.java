@@ -16,11 +16,11 @@ import java.lang.annotation.Target;
  * <p>A call throws
  *
  * <ul>
- *   <li>{@link KeyHeldException} if another caller has held the key for all of {@link #waitFor},
+ *   <li>{@link KeyHeldException} if a live holder still has the key after {@link #waitFor},
  *   <li>{@link dev.holdfast.client.LeaseLostException} if the key is lost during the call, which also interrupts the
  *       thread,
  *   <li>{@link dev.holdfast.client.HoldfastException} if the sidecar rejects the request or does not respond, and
- *   <li>{@link IllegalStateException} if a transaction is already open, the thread already holds this key or is
+ *   <li>{@link IllegalStateException} if a transaction is already open (see {@link #guardsRows}), the thread already holds this key or is
  *       interrupted while it waits, or the database does not accept the token.
  * </ul>
  */
@@ -42,9 +42,17 @@ public @interface Locked {
     String key();
 
     /**
-     * How long to wait while another caller holds the key, such as {@code 500ms} or {@code PT5S}. It may contain
-     * property placeholders. With {@code 0s}, a call fails immediately if a live holder has the key, but still waits
-     * for the lease of a crashed holder to expire.
+     * How long to wait for a live holder of the key, such as {@code 500ms} or {@code PT5S}. It may contain property
+     * placeholders. With {@code 0s}, a call fails immediately if a live holder has the key. If the holder's renewal is
+     * overdue when the wait ends, the call waits for up to one more lease and the lock's {@code lockDelay}, and takes the
+     * key.
      */
     String waitFor() default "10s";
+
+    /**
+     * Whether the key protects rows of the database. With false, the method may be called inside a transaction, and the
+     * starter neither fences its transactions nor refreshes entities. That also applies to a call inside the transaction
+     * of a test, or inside a writable transaction if the lock allows several holders.
+     */
+    boolean guardsRows() default true;
 }

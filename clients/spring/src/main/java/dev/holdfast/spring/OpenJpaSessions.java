@@ -86,6 +86,21 @@ final class OpenJpaSessions {
         TransactionSynchronizationManager.bindResource(RESOURCE_KEY_MARKING_PENDING_REFRESH, true);
     }
 
+    /**
+     * Reloads all entities of this thread's sessions, and returns whether it did. It leaves them as they are if one has
+     * unsaved changes, or inside a transaction, whose snapshot may be just as old.
+     */
+    static boolean tryRefreshEntities() {
+        boolean canRefresh = !TransactionSynchronizationManager.isActualTransactionActive()
+                && threadEntityManagers().stream()
+                        .allMatch(each -> isHibernate(each)
+                                && !each.unwrap(SessionImplementor.class).isDirty());
+        if (canRefresh) {
+            refreshEntities();
+        }
+        return canRefresh;
+    }
+
     static void clearRefreshPending() {
         TransactionSynchronizationManager.unbindResourceIfPossible(RESOURCE_KEY_MARKING_PENDING_REFRESH);
     }

@@ -7,6 +7,7 @@ import org.springframework.util.ClassUtils;
 enum OptionalLibrary {
     SPRING_INTEGRATION("org.springframework.integration.support.locks.LockRegistry"),
     SPRING_TRANSACTIONS("org.springframework.transaction.support.TransactionSynchronizationManager"),
+    SPRING_TEST(TransactionChecks.TEST_TRANSACTION_CLASS_NAME),
     JPA("org.springframework.orm.jpa.EntityManagerHolder", "jakarta.persistence.EntityManager"),
     HIBERNATE("org.hibernate.Session"),
     HOLDFAST_JDBC("dev.holdfast.jdbc.FencedDataSource"),

@@ -1,5 +1,9 @@
 package dev.holdfast.spring;
 
+import static org.assertj.core.api.Assertions.assertThatCode;
+import org.springframework.jdbc.datasource.DriverManagerDataSource;
+import org.springframework.jdbc.support.JdbcTransactionManager;
+import org.springframework.transaction.support.TransactionTemplate;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -101,8 +105,28 @@ class HoldfastLockRegistryTest {
                 for (int slot = 0; slot < 2; slot++) {
                     assertThat(holdfast.tryAcquire("pairs", "report")).isPresent();
                 }
+
+                // Other calls may use such a lock inside a transaction, unlike a lock with one holder.
+                new SpringTransactions().postProcessAfterInitialization(holdfast, "holdfast");
+                new TransactionTemplate(new JdbcTransactionManager(new DriverManagerDataSource("jdbc:h2:mem:"))).executeWithoutResult(_ -> {
+                    assertThatCode(() -> assertThat(holdfast.tryWithKey("pairs", "mail", _ -> {})).isTrue()).doesNotThrowAnyException();
+                    assertThatThrownBy(() -> holdfast.tryWithKey("orders", "mail", _ -> {})).hasMessageContaining("open transaction");
+                });
             }
         }
+    }
+
+    @Test
+    void closedClientLeavesALockWithItsThread() {
+        Holdfast closing = locks.pod();
+        Lock lock = new HoldfastLockRegistry(closing, "jobs").obtain("report");
+        lock.lock();
+
+        closing.close();
+
+        assertThat(Thread.interrupted()).isFalse();
+        lock.unlock();
+        assertThat(other.obtain("report").tryLock()).isTrue();
     }
 
     @Test

@@ -16,14 +16,18 @@ import jakarta.persistence.EntityManagerFactory;
 import jakarta.persistence.Id;
 import jakarta.persistence.PersistenceContext;
 import java.io.IOException;
+import java.lang.reflect.Method;
 import java.time.Duration;
 import java.util.Collections;
+import java.util.List;
 import java.util.Objects;
 import java.util.UUID;
 import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
+import java.util.concurrent.locks.Lock;
 import javax.sql.DataSource;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -31,12 +35,17 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.springframework.context.annotation.AnnotationConfigApplicationContext;
 import org.springframework.context.annotation.Bean;
+import org.springframework.context.annotation.Configuration;
 import org.springframework.jdbc.core.JdbcTemplate;
+import org.springframework.jdbc.datasource.DriverManagerDataSource;
+import org.springframework.jdbc.support.JdbcTransactionManager;
 import org.springframework.orm.jpa.EntityManagerHolder;
 import org.springframework.orm.jpa.JpaTransactionManager;
 import org.springframework.orm.jpa.LocalContainerEntityManagerFactoryBean;
 import org.springframework.orm.jpa.persistenceunit.PersistenceManagedTypes;
 import org.springframework.orm.jpa.vendor.HibernateJpaVendorAdapter;
+import org.springframework.test.context.ContextConfiguration;
+import org.springframework.test.context.TestContextManager;
 import org.springframework.transaction.PlatformTransactionManager;
 import org.springframework.transaction.annotation.EnableTransactionManagement;
 import org.springframework.transaction.annotation.Propagation;
@@ -73,6 +82,10 @@ class LockedTest {
         @SuppressWarnings("NullAway.Init")
         EntityManager entities;
 
+        public EntityManager entitiesOfThread() {
+            return entities;
+        }
+
         @Locked(lock = "orders", key = "#id", waitFor = "${wait:30s}")
         @Transactional
         public long add(long id, Step beforeCommit) throws Exception {
@@ -83,6 +96,11 @@ class LockedTest {
 
         @Locked(lock = "orders", key = "#id", waitFor = "0s")
         public void hold(long id, Step step) throws Exception {
+            step.run();
+        }
+
+        @Locked(lock = "orders", key = "'mail'", guardsRows = false)
+        public void send(Step step) throws Exception {
             step.run();
         }
 
@@ -257,7 +275,7 @@ class LockedTest {
         accounts().hold(1, () -> {
             accounts().add(2, () -> assertThat(current.get().fence()).isEqualTo("orders/2"));
             assertThat(current.get().fence()).isEqualTo("orders/1");
-            assertThatThrownBy(() -> accounts().add(1, () -> {})).hasMessageContaining("already holds orders/1");
+            assertThatThrownBy(() -> accounts().add(1, () -> {})).hasMessageContaining("already holds key \"1\"");
         });
 
         assertThat(balance(2)).isOne();
@@ -294,30 +312,227 @@ class LockedTest {
     }
 
     @Test
-    void releaseBeforeTheCommitGetsOneWarning() throws Exception {
-        Holdfast holdfast = context.getBean(Holdfast.class);
-        Lease right = holdfast.tryAcquire("orders", "right").orElseThrow();
-        transactions()
-                .executeWithoutResult(_ ->
-                        TransactionSynchronizationManager.registerSynchronization(new TransactionSynchronization() {
-                            @Override
-                            public void afterCommit() {
-                                right.close();
-                            }
-                        }));
+    void heldKeyMentionsNestingOnlyIfThisProcessHoldsIt() throws Exception {
+        assertThat(locks.pod().tryAcquire("orders", "1")).isPresent();
+        assertThat(holdfast().tryAcquire("orders", "2")).isPresent();
 
-        for (String key : new String[] {"wrong", "again"}) {
-            Lease lease = holdfast.tryAcquire("orders", key).orElseThrow();
-            transactions().executeWithoutResult(_ -> lease.close());
+        assertThatThrownBy(() -> accounts().hold(1, () -> {}))
+                .hasMessageContaining("key \"1\" of lock \"orders\"")
+                .hasMessageNotContaining("nested");
+        assertThatThrownBy(() -> accounts().hold(2, () -> {}))
+                .isInstanceOf(KeyHeldException.class)
+                .hasMessageContaining("nested");
+    }
+
+    private Holdfast holdfast() {
+        return context.getBean(Holdfast.class);
+    }
+
+    private boolean isFree(String key) throws InterruptedException {
+        return locks.pod().tryWithKey("orders", key, _ -> {});
+    }
+
+    private static void inTransaction(TransactionTemplate transactions, Step step) {
+        transactions.executeWithoutResult(_ -> runUnchecked(step));
+    }
+
+    private static void runUnchecked(Step step) {
+        try {
+            step.run();
+        } catch (Exception e) {
+            throw new IllegalArgumentException(e);
         }
-
-        assertThat(warnings.texts).singleElement().asString().contains("orders/wrong was released before", "@Locked");
     }
 
     @Test
-    void keyAfterAReadGetsAWarning() throws Exception {
-        openInView(_ -> context.getBean(Holdfast.class).withKey("orders", "1", Duration.ofSeconds(1), _ -> {}));
+    void callsWithWorkAreRefusedInAWritableTransactionBeforeTheyWait() throws Exception {
+        assertThat(locks.pod().tryAcquire("orders", "1")).isPresent();
+        Duration hour = Duration.ofHours(1);
+
+        for (Step call : List.<Step>of(
+                () -> holdfast().withKey("orders", "1", hour, _ -> {}),
+                () -> holdfast().tryWithKey("orders", "1", _ -> {}),
+                () -> holdfast().tryWithKey("orders", "1", hour, _ -> {}),
+                () -> holdfast().withKeys("orders", List.of("1", "2"), hour, _ -> {}),
+                () -> holdfast().once("orders", "1", hour, _ -> {}))) {
+            assertThatThrownBy(() -> inTransaction(transactions(), call))
+                    .hasCauseInstanceOf(IllegalStateException.class)
+                    .hasMessageContainingAll("\"1\"", "begin the transaction inside the work", "guardsRows(false)");
+        }
+    }
+
+    @Test
+    void keyThatGuardsNoRowsEndsInsideATransaction() {
+        inTransaction(transactions(), () -> {
+            sql.update("UPDATE account SET balance = 1");
+            assertThat(holdfast().guardsRows(false).tryWithKey("orders", "mail", _ -> {}))
+                    .isTrue();
+            accounts().send(() -> assertThat(isFree("mail")).isFalse());
+            assertThat(isFree("mail")).isTrue();
+        });
+    }
+
+    @Test
+    void readOnlyAndCommittedTransactionsAreNotRefused() {
+        Step call = () -> {
+            assertThat(holdfast().tryWithKey("orders", "1", _ -> {})).isTrue();
+            assertThat(isFree("1")).isTrue();
+        };
+        TransactionTemplate readOnly = transactions();
+        readOnly.setReadOnly(true);
+        TransactionTemplate next = transactions();
+        next.setPropagationBehavior(TransactionTemplate.PROPAGATION_REQUIRES_NEW);
+
+        inTransaction(readOnly, call);
+        inTransaction(
+                transactions(),
+                () -> TransactionSynchronizationManager.registerSynchronization(new TransactionSynchronization() {
+                    @Override
+                    public void afterCommit() {
+                        runUnchecked(call);
+                        assertThatThrownBy(() -> inTransaction(next, call)).hasMessageContaining("open transaction");
+                    }
+                }));
+    }
+
+    @ContextConfiguration(classes = UsersTest.Beans.class)
+    static class UsersTest {
+        @Configuration(proxyBeanMethods = false)
+        static class Beans {
+            @Bean
+            PlatformTransactionManager transactionManager() {
+                return new JdbcTransactionManager(new DriverManagerDataSource("jdbc:h2:mem:"));
+            }
+        }
+
+        @Transactional
+        public void pays() {}
+    }
+
+    @Test
+    void transactionOfATestIsNotRefused() throws Exception {
+        TestContextManager framework = new TestContextManager(UsersTest.class);
+        UsersTest test = new UsersTest();
+        Method method = UsersTest.class.getMethod("pays");
+        framework.prepareTestInstance(test);
+        framework.beforeTestMethod(test, method);
+        try {
+            assertThat(TransactionSynchronizationManager.isActualTransactionActive())
+                    .isTrue();
+
+            assertThat(holdfast().tryWithKey("orders", "1", _ -> {})).isTrue();
+            accounts().hold(1, () -> assertThat(isFree("1")).isFalse());
+            assertThat(isFree("1")).isTrue();
+        } finally {
+            framework.afterTestMethod(test, method, null);
+        }
+    }
+
+    @Test
+    void leaseThatIsClosedInATransactionIsReleasedAfterIt() throws Exception {
+        inTransaction(transactions(), () -> {
+            holdfast().tryAcquire("orders", "1").orElseThrow().close();
+            try (Lease done = holdfast().tryAcquire("orders", "2").orElseThrow()) {
+                done.release(Duration.ofHours(1));
+            }
+
+            assertThat(isFree("1")).isFalse();
+            assertThatThrownBy(() -> holdfast().acquire("orders", "1", Duration.ofHours(1)))
+                    .hasMessageContaining("until its transaction ends");
+        });
+
+        assertThat(isFree("1")).isTrue();
+        assertThat(holdfast().once("orders", "2", Duration.ofHours(1), _ -> {})).isFalse();
+    }
+
+    @Test
+    @SuppressWarnings("LockNotBeforeTry")
+    void registryKeepsALockUntilTheOutermostTransactionThatUnlockedItHasEnded() throws Exception {
+        Lock lock = new HoldfastLockRegistry(holdfast(), "orders").obtain("1");
+        Step lockAndUnlock = () -> {
+            lock.lock();
+            lock.unlock();
+        };
+        TransactionTemplate inner = transactions();
+        inner.setPropagationBehavior(TransactionTemplate.PROPAGATION_REQUIRES_NEW);
+
+        transactions()
+                .executeWithoutResult(status -> runUnchecked(() -> {
+                    lockAndUnlock.run();
+                    inTransaction(inner, lockAndUnlock);
+
+                    assertThat(isFree("1")).isFalse();
+                    assertThat(CompletableFuture.supplyAsync(lock::tryLock).get())
+                            .isFalse();
+                    assertThatThrownBy(lock::unlock).isInstanceOf(IllegalMonitorStateException.class);
+                    status.setRollbackOnly();
+                }));
+
+        assertThat(isFree("1")).isTrue();
+        assertThat(CompletableFuture.supplyAsync(lock::tryLock).get()).isTrue();
+    }
+
+    @Test
+    void registriesInsideTransactionsLoseNoUpdate() throws Exception {
+        Callable<Boolean> request = () -> {
+            Lock lock = new HoldfastLockRegistry(locks.pod(), "orders").obtain("1");
+            inTransaction(transactions(), () -> {
+                lock.lock();
+                try {
+                    accounts().entitiesOfThread().find(Account.class, 1L).balance++;
+                } finally {
+                    lock.unlock();
+                }
+            });
+            return true;
+        };
+        try (ExecutorService threads = Executors.newFixedThreadPool(3)) {
+            for (Future<Boolean> response : threads.invokeAll(Collections.nCopies(60, request))) {
+                response.get();
+            }
+        }
+
+        assertThat(balance(1)).isEqualTo(60);
+    }
+
+    @Test
+    void keyAfterAReadReloadsTheEntities() throws Exception {
+        openInView(account -> {
+            sql.execute("UPDATE account SET balance = 10 WHERE id = 1");
+
+            holdfast().tryWithKey("orders", "1", _ -> inTransaction(transactions(), () -> account.balance++));
+        });
+
+        assertThat(balance(1)).isEqualTo(11);
+        assertThat(warnings.texts).isEmpty();
+    }
+
+    @Test
+    void keyAfterAnUnsavedChangeKeepsItAndGetsAWarning() throws Exception {
+        openInView(account -> {
+            account.balance = 7;
+
+            holdfast()
+                    .tryWithKey("orders", "1", _ -> assertThat(account.balance).isEqualTo(7));
+        });
 
         assertThat(warnings.texts).singleElement().asString().contains("JPA does not read again");
+    }
+
+    @Test
+    void contextThatClosesWaitsForTheCommitOfLockedWork() throws Exception {
+        Accounts accounts = accounts();
+        KeyWorkShutdown shutdown = context.getBean(KeyWorkShutdown.class);
+        Thread closing = new Thread(context::close);
+
+        accounts.add(1, () -> {
+            closing.start();
+            await().until(() -> !shutdown.isRunning() && closing.getState() != Thread.State.RUNNABLE);
+            assertThat(context.isActive()).isTrue();
+        });
+        closing.join();
+
+        assertThat(balance(1)).isOne();
+        assertThat(isFree("1")).isTrue();
     }
 }

@@ -1,8 +1,9 @@
 package dev.holdfast.client;
 
+import dev.holdfast.client.Sidecar.Ending;
 import dev.holdfast.client.Sidecar.Response;
 import dev.holdfast.client.Sidecar.Response.Held;
-import dev.holdfast.client.Sidecar.Response.LeaseEnded;
+import dev.holdfast.client.Sidecar.Response.NotHeld;
 import java.time.Duration;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
@@ -10,13 +11,12 @@ import java.util.concurrent.ExecutionException;
 import java.util.function.BiConsumer;
 
 /**
- * Determines whether a key was lost because it was held for the lock's maximum time, {@code maxHold}. The client treats
- * a lease as lost shortly before it expires, but the sidecar reports the reason only after the expiry. So the check
- * blocks until then.
+ * Determines why a key was lost. The client treats a lease as lost shortly before it expires, and may have missed the
+ * sidecar's notice of its ending. The check then blocks until the expiry, after which the sidecar reports the reason.
  *
  * @param grant the sidecar's response that granted the key
  */
-record MaxHoldCheck(Sidecar sidecar, Held grant) {
+record LeaseEndCheck(Sidecar sidecar, Held grant) {
 
     /**
      * How many times to query again if the sidecar reports that a lease has ended, but not why. The sidecar records the
@@ -31,23 +31,23 @@ record MaxHoldCheck(Sidecar sidecar, Held grant) {
      * @param onStillHeld gets the {@code nanoTime} of a query that found the lease held, and the remaining validity
      * @throws HoldfastException if the sidecar does not respond
      */
-    boolean wasLeaseEndedByMaxHold(Duration fullValidity, BiConsumer<Long, Duration> onStillHeld)
-            throws InterruptedException {
+    Ending awaitEnding(Duration fullValidity, BiConsumer<Long, Duration> onStillHeld) throws InterruptedException {
         int retries = 0;
         while (true) {
             long requestedNanos = System.nanoTime();
             Response response = await(sidecar.inspectLease(grant));
             if (response instanceof Held held) {
                 onStillHeld.accept(requestedNanos, held.validFor());
-                if (held.validFor().compareTo(fullValidity.dividedBy(2)) > 0) {
-                    return false; // A delayed renewal has reached the sidecar, so the lease continues.
+                if (held.ending() == Ending.NONE && held.validFor().compareTo(fullValidity.dividedBy(2)) > 0) {
+                    return Ending.NONE; // A delayed renewal has reached the sidecar, so the lease continues.
                 }
                 Thread.sleep(held.validFor().plus(Holdfast.RETRY_DELAY).toMillis());
-            } else if (response.equals(new LeaseEnded(LeaseEnded.Reason.UNKNOWN))
-                    && retries++ < MAX_RETRIES_TO_LEARN_WHY_LEASE_ENDED) {
-                Thread.sleep(Holdfast.RETRY_DELAY.toMillis());
             } else {
-                return response.equals(new LeaseEnded(LeaseEnded.Reason.MAX_HOLD));
+                Ending ending = ((NotHeld) response).ending();
+                if (ending != Ending.NONE || retries++ == MAX_RETRIES_TO_LEARN_WHY_LEASE_ENDED) {
+                    return ending;
+                }
+                Thread.sleep(Holdfast.RETRY_DELAY.toMillis());
             }
         }
     }
