@@ -24,7 +24,14 @@ import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Stream;
 
 /** The conformance driver program for the Java client. The suite's README describes its protocol. */
-record JavaDriver(Holdfast client, CountDownLatch terminated, String id, String kind, String lock, Duration maxWait, List<String> keys) {
+record JavaDriver(
+        Holdfast client,
+        CountDownLatch terminated,
+        String id,
+        String kind,
+        String lock,
+        Duration maxWait,
+        List<String> keys) {
 
     public static void main(String[] arguments) {
         Holdfast client = Holdfast.connect();
@@ -40,7 +47,7 @@ record JavaDriver(Holdfast client, CountDownLatch terminated, String id, String 
             } else {
                 var call = new JavaDriver(
                         words.get(3).startsWith("fenced-") ? Holdfast.connect().exitOnOverrun(false) : client,
- terminated,
+                        terminated,
                         words.get(0),
                         words.get(1),
                         words.get(2),

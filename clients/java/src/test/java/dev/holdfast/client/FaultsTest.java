@@ -1,21 +1,21 @@
 package dev.holdfast.client;
 
-import java.util.concurrent.Callable;
-import java.util.Collections;
-import dev.holdfast.kit.HttpCalls;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
+import dev.holdfast.kit.HttpCalls;
 import dev.holdfast.redlock.redis.RedisCluster;
 import dev.holdfast.sidecar.faults.SidecarProcess;
 import java.net.URI;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutorService;
@@ -116,7 +116,9 @@ class FaultsTest {
     void revocationInterruptsTheWorkAndIsNamedInItsError() {
         assertThatThrownBy(() -> one.withKey("orders", "a+b", LONG, lease -> {
                     String body = "{\"key\":\"a+b\",\"fencingToken\":" + lease.fencingToken() + "}";
-                    assertThat(HttpCalls.send("POST", a.baseUrl() + "/v1/locks/orders/revoke", body).statusCode()).isEqualTo(200);
+                    assertThat(HttpCalls.send("POST", a.baseUrl() + "/v1/locks/orders/revoke", body)
+                                    .statusCode())
+                            .isEqualTo(200);
                     Thread.sleep(LONG);
                 }))
                 .isInstanceOf(LeaseLostException.class)

@@ -1,12 +1,11 @@
 package dev.holdfast.shedlock;
 
-import java.util.regex.Pattern;
-import dev.holdfast.kit.HttpCalls;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import dev.holdfast.client.Quoting;
 import dev.holdfast.kit.CommandLine;
+import dev.holdfast.kit.HttpCalls;
 import dev.holdfast.kit.Jdk;
 import dev.holdfast.kit.Signals;
 import java.nio.file.Files;
@@ -14,6 +13,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
+import java.util.regex.Pattern;
 import net.javacrumbs.shedlock.core.ClockProvider;
 import net.javacrumbs.shedlock.core.LockConfiguration;
 import net.javacrumbs.shedlock.core.SimpleLock;
@@ -93,9 +93,19 @@ class ReacquisitionTest {
     @Test
     void lockThatWasRevokedStaysFree() {
         SimpleLock running = lock(0, "orders", "stuck").orElseThrow();
-        String token = Pattern.compile("\"fencingToken\":\\d+").matcher(pods.state("stuck")).results().findFirst().orElseThrow().group();
+        String token = Pattern.compile("\"fencingToken\":\\d+")
+                .matcher(pods.state("stuck"))
+                .results()
+                .findFirst()
+                .orElseThrow()
+                .group();
 
-        assertThat(HttpCalls.send("POST", pods.sidecars.get(0).baseUrl() + "/v1/locks/orders/revoke", "{\"key\":\"stuck\"," + token + "}").statusCode()).isEqualTo(200);
+        assertThat(HttpCalls.send(
+                                "POST",
+                                pods.sidecars.get(0).baseUrl() + "/v1/locks/orders/revoke",
+                                "{\"key\":\"stuck\"," + token + "}")
+                        .statusCode())
+                .isEqualTo(200);
 
         log.awaitMessage(key("orders", "stuck") + " stays unlocked, because its lease was revoked");
         assertThat(log.count("held again")).isZero();

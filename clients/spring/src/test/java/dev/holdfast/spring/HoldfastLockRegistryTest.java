@@ -1,10 +1,7 @@
 package dev.holdfast.spring;
 
-import static org.assertj.core.api.Assertions.assertThatCode;
-import org.springframework.jdbc.datasource.DriverManagerDataSource;
-import org.springframework.jdbc.support.JdbcTransactionManager;
-import org.springframework.transaction.support.TransactionTemplate;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.holdfast.client.Holdfast;
@@ -26,6 +23,9 @@ import java.util.concurrent.locks.Lock;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
+import org.springframework.jdbc.datasource.DriverManagerDataSource;
+import org.springframework.jdbc.support.JdbcTransactionManager;
+import org.springframework.transaction.support.TransactionTemplate;
 
 /** Tests the registries of two pods. */
 @Timeout(60)
@@ -108,10 +108,14 @@ class HoldfastLockRegistryTest {
 
                 // Other calls may use such a lock inside a transaction, unlike a lock with one holder.
                 new SpringTransactions().postProcessAfterInitialization(holdfast, "holdfast");
-                new TransactionTemplate(new JdbcTransactionManager(new DriverManagerDataSource("jdbc:h2:mem:"))).executeWithoutResult(_ -> {
-                    assertThatCode(() -> assertThat(holdfast.tryWithKey("pairs", "mail", _ -> {})).isTrue()).doesNotThrowAnyException();
-                    assertThatThrownBy(() -> holdfast.tryWithKey("orders", "mail", _ -> {})).hasMessageContaining("open transaction");
-                });
+                new TransactionTemplate(new JdbcTransactionManager(new DriverManagerDataSource("jdbc:h2:mem:")))
+                        .executeWithoutResult(_ -> {
+                            assertThatCode(() -> assertThat(holdfast.tryWithKey("pairs", "mail", _ -> {}))
+                                            .isTrue())
+                                    .doesNotThrowAnyException();
+                            assertThatThrownBy(() -> holdfast.tryWithKey("orders", "mail", _ -> {}))
+                                    .hasMessageContaining("open transaction");
+                        });
             }
         }
     }
