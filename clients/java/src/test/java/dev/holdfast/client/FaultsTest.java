@@ -102,7 +102,8 @@ class FaultsTest {
         Lease dead = one.acquire("orders", "order-7", LONG).orElseThrow();
         a.kill();
         await().atMost(LONG).until(() -> dead.remainingValidity().isZero());
-        Callable<Boolean> call = () -> other.withKey("orders", "order-7", Duration.ofMillis(50), _ -> {});
+        // The entry in Redis outlasts that validity by one renewal interval at most. The proof takes a whole lease.
+        Callable<Boolean> call = () -> other.withKey("orders", "order-7", LEASE.dividedBy(2), _ -> {});
 
         int runs = 0;
         for (Future<Boolean> result : threads.invokeAll(Collections.nCopies(12, call))) {
