@@ -28,11 +28,30 @@ OUTCOMES = {
 
 terminated = threading.Event()
 stray_tasks = []
+calls = []
 
 
 def on_sigterm(*_):
+    """Shuts down as the README advises. During a step, it tests the other usual handler, which only exits."""
     terminated.set()
-    sys.exit()
+    if any(call.behavior.startswith("step-") for call in calls):
+        sys.exit()
+    if sys.argv[1] == "asyncio":
+        loop = asyncio.get_running_loop()
+        asyncio.run_coroutine_threadsafe(shut_down_tasks(), loop).add_done_callback(lambda _: loop.call_soon(sys.exit))
+    else:
+        for call in calls:
+            call.client.close()
+        for call in calls:
+            call.thread.join()
+        sys.exit()
+
+
+async def shut_down_tasks():
+    for call in calls:
+        if call.kind in ("leader", "shards"):
+            call.task.cancel()
+    await asyncio.gather(*(call.task for call in calls), return_exceptions=True)
 
 
 def read_validity_forever(lease, has_begun):
@@ -45,6 +64,7 @@ def read_validity_forever(lease, has_begun):
 class Call:
     def __init__(self, words):
         self.id, self.kind, self.lock, self.behavior, millis, *self.keys = words
+        calls.append(self)
         self.wait = int(millis) / 1000
         self.options = {"blocking": False} if self.kind == "try" else {}
         self.client_options = {"exit_on_overrun": False} if self.behavior.startswith("fenced-") else {}
@@ -62,6 +82,8 @@ class Call:
         except BaseException as error:
             if type(error) is holdfast.HoldfastError:
                 self.log("refusal", error)
+            elif type(error) is holdfast.LeaseLostError:
+                self.log("loss", error)
             self.log("result", OUTCOMES.get(type(error), repr(error)))
 
     @contextlib.contextmanager
@@ -100,7 +122,8 @@ class ThreadCall(Call):
         if self.behavior.startswith("step-"):  # Only the main thread learns of sys.exit().
             self.report(self.run)
             sys.exit()
-        threading.Thread(target=self.report, args=[self.run]).start()
+        self.thread = threading.Thread(target=self.report, args=[self.run])
+        self.thread.start()
         return self.cancel
 
     def cancel(self):
@@ -143,6 +166,10 @@ class ThreadCall(Call):
             if self.behavior == "nest":
                 self.behavior = "return"
                 self.run()
+            elif self.behavior.startswith("finish-"):
+                leases[0].sleep(int(self.behavior.removeprefix("finish-")) / 1000)
+                self.kind, self.behavior, self.keys = "key", "return", ["inner"]
+                self.run()
             elif self.behavior == "stray":
                 has_begun = threading.Event()
                 threading.Thread(
@@ -161,7 +188,7 @@ class ThreadCall(Call):
 
 class TaskCall(Call):
     def start(self):
-        task = asyncio.create_task(self.run())
+        self.task = task = asyncio.create_task(self.run())
         task.add_done_callback(lambda _: self.report(task.result))
         return task.cancel
 
@@ -192,6 +219,10 @@ class TaskCall(Call):
         with self.working(leases):
             if self.behavior == "nest":
                 self.behavior = "return"
+                await self.run()
+            elif self.behavior.startswith("finish-"):
+                await asyncio.sleep(int(self.behavior.removeprefix("finish-")) / 1000)
+                self.kind, self.behavior, self.keys = "key", "return", ["inner"]
                 await self.run()
             elif self.behavior == "stray":
                 has_begun = threading.Event()
