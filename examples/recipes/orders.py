@@ -12,7 +12,7 @@ class Base(DeclarativeBase):
 
 
 class Order(Base):
-    __tablename__ = "orders"
+    __tablename__ = "sales_order"
     number: Mapped[int] = mapped_column(primary_key=True)
     paid_cents: Mapped[int]
 

@@ -48,7 +48,7 @@ class Payments(Handler):
     def judge(self, trial: Trial) -> None:
         super().judge(trial)
         with self._connect(trial) as database:
-            [(payments,)] = database.execute("SELECT paid_cents FROM orders")
+            [(payments,)] = database.execute("SELECT paid_cents FROM sales_order")
         assert payments == sum(trial.results), f"lost work: {sum(trial.results)} payments succeeded, {payments} remain"
 
     def _connect(self, trial: Trial) -> psycopg.Connection[tuple[int]]:
@@ -105,9 +105,9 @@ class Deadlines(Handler):
 
 
 SCHEMA = """
-CREATE TABLE orders AS SELECT 7 AS number, 0 AS paid_cents;
+CREATE TABLE sales_order AS SELECT 7 AS number, 0 AS paid_cents;
 CREATE FUNCTION delay() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN PERFORM pg_sleep(0.1); RETURN NULL; END';
-CREATE CONSTRAINT TRIGGER slow_commit AFTER UPDATE ON orders INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION delay();
+CREATE CONSTRAINT TRIGGER slow_commit AFTER UPDATE ON sales_order INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION delay();
 """
 
 DJANGO_PROJECT = """
@@ -125,8 +125,8 @@ application = get_wsgi_application()
 
 def charge(order, token):
     with connection.cursor() as cursor:
-        [(payments,)] = cursor.execute("SELECT paid_cents FROM orders")
-        cursor.execute("UPDATE orders SET paid_cents = %s", [payments + 1])
+        [(payments,)] = cursor.execute("SELECT paid_cents FROM sales_order")
+        cursor.execute("UPDATE sales_order SET paid_cents = %s", [payments + 1])
     work.charge(order, token)
 
 views.charge = charge
