@@ -288,8 +288,11 @@ public final class SidecarMain {
 
     private Redlock engineFor(NodeSet set) {
         return enginesByNodeSetUid.computeIfAbsent(set.uid(), _ -> {
-            RedlockObserver observer =
-                    metrics.createObserver(set.name(), set.nodes().size());
+            RedlockObserver observer = new FullRedisLogger(
+                    set,
+                    environment,
+                    LoggerFactory.getLogger("redis"),
+                    metrics.createObserver(set.name(), set.nodes().size()));
             Redlock opened =
                     ClusterIpConnector.openEngine(set, config.lockFolder(), config.podName(), environment, observer);
             savedState.enableSaving(opened, set.uid());

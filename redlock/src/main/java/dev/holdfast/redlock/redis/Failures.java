@@ -32,7 +32,7 @@ final class Failures {
     static final Failure RESPONSE_TIMED_OUT = new Failure("no answer in time", FailureCause.TIMEOUT);
 
     static final String OUT_OF_MEMORY_MESSAGE =
-            "it is out of memory; it renews and releases leases, but grants no locks";
+            OutOfMemory.PHRASE + "; it renews and releases leases, but grants no locks";
 
     /** The known prefixes of Redis error replies, each with its explanation. The first match wins. */
     private static final List<Map.Entry<String, String>> EXPLANATIONS_BY_ERROR_PREFIX = List.of(
@@ -42,7 +42,7 @@ final class Failures {
             Map.entry("DENIED", "it runs in protected mode"),
             Map.entry("LOADING", "it is loading its data"),
             Map.entry("BUSY", "it is busy with a script"),
-            Map.entry("OOM", "it is out of memory"),
+            Map.entry("OOM", OutOfMemory.PHRASE),
             Map.entry("MISCONF", "it cannot write to its disk"),
             Map.entry("READONLY", "it is a replica"),
             Map.entry("MASTERDOWN", "it is a replica"),
@@ -62,6 +62,9 @@ final class Failures {
             Map.entry("ERR", "it refused a command; see INFO errorstats on the Redis node"));
 
     private static final Set<String> PASSWORD_ERROR_PREFIXES = Set.of("NOAUTH", "WRONGPASS");
+
+    /** A part of the error with which a full server refuses a write. Redis 6.2 wraps it in an error of the script. */
+    private static final String OUT_OF_MEMORY_ERROR = "OOM command not allowed";
 
     private static final int MAX_REASON_CHARS = 200;
 
@@ -115,6 +118,13 @@ final class Failures {
 
     static String describe(Throwable e) {
         return of(e).reason();
+    }
+
+    /** Returns a script's reason for a refusal. If it quotes the error of a full server, that error is explained. */
+    static String explainRefusal(String reason) {
+        return reason.contains(OUT_OF_MEMORY_ERROR)
+                ? "it refuses to write: " + fromErrorReply(reason).reason()
+                : reason;
     }
 
     static Failure of(Throwable e) {
@@ -177,7 +187,8 @@ final class Failures {
      * address as an external Redis node, and read the failure in a status. Quoting more would let that user read the
      * responses of other services in the network.
      */
-    private static Failure fromErrorReply(String line) {
+    private static Failure fromErrorReply(String reply) {
+        String line = reply.contains(OUT_OF_MEMORY_ERROR) ? OUT_OF_MEMORY_ERROR : reply;
         return EXPLANATIONS_BY_ERROR_PREFIX.stream()
                 .filter(known -> line.equals(known.getKey()) || line.startsWith(known.getKey() + ' '))
                 .findFirst()

@@ -65,7 +65,7 @@ final class Handshake {
                 noVoteReason = QUARANTINED_MESSAGE;
                 yield Optional.empty();
             }
-            default -> throw new IllegalStateException(Replies.stringAt(status, 1));
+            default -> throw new IllegalStateException(Failures.explainRefusal(Replies.stringAt(status, 1)));
         };
     }
 

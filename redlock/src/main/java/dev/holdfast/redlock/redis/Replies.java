@@ -127,7 +127,7 @@ final class Replies {
                         stringAt(rawReply, 3),
                         parseNumber(rawReply, 4),
                         stringAt(rawReply, 5).equals("1"));
-            default -> new Reply.NoVote(stringAt(rawReply, 1));
+            default -> new Reply.NoVote(Failures.explainRefusal(stringAt(rawReply, 1)));
         };
     }
 
