@@ -528,10 +528,10 @@ spec:
             properties:
               conditions:
                 description: "Ready, Bootstrapped, QuorumAvailable, AllNodesVoting,\
-                  \ UpToDate, NodesSpread and InUse. The cluster's Redis also has\
-                  \ CapacitySufficient and Configured, and a set with external.clusters\
-                  \ has ClustersAgree. If this cluster's operator runs an entry of\
-                  \ external.nodes, the set also has LocalNodeReady."
+                  \ UpToDate, KeptKeysCopied, NodesSpread and InUse. The cluster's\
+                  \ Redis also has CapacitySufficient and Configured, and a set with\
+                  \ external.clusters has ClustersAgree. If this cluster's operator\
+                  \ runs an entry of external.nodes, the set also has LocalNodeReady."
                 items:
                   properties:
                     lastTransitionTime:

@@ -143,6 +143,8 @@ var troubleScenarios = map[string]troubleScenario{
 	"MajorityOnOneMachine":                                    nodeSetConditionScenario(true, "NodesSpread"),
 	"SharedMachine|SingleMachine|NotScheduled":                nodeSetConditionScenario(false, "NodesSpread"),
 	"Replacing|ChangingPassword":                              nodeSetConditionScenario(false, "UpToDate"),
+	"Copying|SourceUnreachable|NotPermitted":                  nodeSetConditionScenario(false, "KeptKeysCopied"),
+	"NodeFull|CopyFailed":                                     nodeSetConditionScenario(true, "KeptKeysCopied"),
 	"NodesFull|TooManyConnections|TooManyPods":                nodeSetConditionScenario(true, "CapacitySufficient"),
 	"NodeSilent|CredentialsUnusable":                          nodeSetConditionScenario(true, "LocalNodeReady"),
 	"SuspensionBroken":                                        eventScenario(false, paused, "u1"),

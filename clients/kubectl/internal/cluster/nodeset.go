@@ -24,6 +24,13 @@ type NodeSet struct {
 	}
 }
 
+// The reasons of a node set's condition KeptKeysCopied for which the copy makes no progress, so that rolling updates
+// and drains wait for a person.
+const (
+	CopyFailed Reason = "CopyFailed"
+	NodeFull   Reason = "NodeFull"
+)
+
 // RedisNode is the status of one Redis node in a node set.
 type RedisNode struct {
 	Name, Address, Reason string

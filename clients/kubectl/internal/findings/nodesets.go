@@ -35,10 +35,12 @@ func (r *Report) checkNodeSet(set cluster.NodeSet) {
 		f := r.addNodeSetFinding(Remark, set, "the node set is not durable, so while a cluster is lost, one restart of another Redis node can stop all its locks")
 		f.NextStep = "Make a new set with external.durable: true, or with storage if operators run all Redis nodes; see docs/clusters.md"
 	}
-	for _, kind := range []string{"NodesSpread", "UpToDate", "CapacitySufficient", "Configured"} {
+	for _, kind := range []string{"NodesSpread", "UpToDate", "KeptKeysCopied", "CapacitySufficient", "Configured"} {
 		switch condition := set.Condition(kind); {
 		case condition.Status != cluster.False || condition.Message == set.Condition("Ready").Message:
 		case kind == "CapacitySufficient" || kind == "Configured" || condition.Reason == cluster.MajorityOnOneMachine || condition.Reason == cluster.ObjectRefused:
+			r.addNodeSetFinding(Fault, set, condition.Message)
+		case condition.Reason == cluster.NodeFull || condition.Reason == cluster.CopyFailed:
 			r.addNodeSetFinding(Fault, set, condition.Message)
 		default:
 			r.addNodeSetFinding(Remark, set, condition.Message)

@@ -11,7 +11,7 @@ import org.jspecify.annotations.Nullable;
 @JsonInclude(JsonInclude.Include.NON_NULL)
 public record RedisNodeSetStatus(
         @JsonPropertyDescription(
-                "Ready, Bootstrapped, QuorumAvailable, AllNodesVoting, UpToDate, NodesSpread and InUse. The cluster's Redis"
+                "Ready, Bootstrapped, QuorumAvailable, AllNodesVoting, UpToDate, KeptKeysCopied, NodesSpread and InUse. The cluster's Redis"
                         + " also has CapacitySufficient and Configured, and a set with external.clusters has ClustersAgree."
                         + " If this cluster's operator runs an entry of external.nodes, the set also has LocalNodeReady.")
         List<Condition> conditions,

@@ -25,7 +25,7 @@ import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.TestInstance.Lifecycle;
 import org.junit.jupiter.api.TestMethodOrder;
 
-/** Changes the password and the CA of a node set with TLS while a pod holds the lock. The holder must not change. */
+/** Changes the password and the CA of a node set with TLS while a pod holds the lock. The holder must not change, and no kept key may be lost. */
 @OnCluster
 @Tag("slice-redis-nodes")
 @TestInstance(Lifecycle.PER_CLASS)
@@ -40,6 +40,7 @@ class NodeSetChangesE2eTest {
     private static final String CREDENTIALS = "holdfast-default-credentials";
     private static final String CERTIFICATES = "holdfast-default-tls";
     private static final int VOTES_OF_TWO = 2;
+    private static final int KEPT_KEYS = 50_000;
 
     private final Measurements measured = new Measurements();
     private final Installation installation;
@@ -116,6 +117,10 @@ class NodeSetChangesE2eTest {
     @Test
     @Order(4)
     void deletedCaIsReplaced() {
+        for (int node = 0; node < 3; node++) {
+            String keep = "redis.call('SET',key,'0001767225600123 ! 1767229200000 3600000 0 -','PX',3600000)";
+            assertThat(countKeptKeysFor(node, keep)).isEqualTo(Integer.toString(KEPT_KEYS));
+        }
         String authorities = secret(CERTIFICATES, "ca.crt");
         Set<String> pods = redisPods();
         long began = System.nanoTime();
@@ -134,6 +139,32 @@ class NodeSetChangesE2eTest {
         awaitReplaced(pods, SECRETS_ARRIVE.plus(PATIENCE));
         measured.add("nodes present a certificate of another CA", Duration.ofNanos(System.nanoTime() - began));
         assertThat(Duration.ofNanos(System.nanoTime() - began)).isGreaterThan(SECRETS_ARRIVE);
+        await("the last copy")
+                .atMost(PATIENCE)
+                .until(() -> condition("KeptKeysCopied").path("status").asText().equals("True"));
+        for (int node = 0; node < 3; node++) {
+            assertThat(countKeptKeysFor(node, "redis.call('GET',key)")).isEqualTo(Integer.toString(KEPT_KEYS));
+        }
+    }
+
+    /** Evaluates a Lua expression for each kept {@code key} on a Redis node, and prints how often it was true. */
+    private String countKeptKeysFor(int node, String expression) {
+        String script = "local count=0 for i=1,ARGV[2] do local key=ARGV[1]..i if " + expression
+                + " then count=count+1 end end return count";
+        String prefix = "holdfast:{" + payments.nodeSet().at("/metadata/uid").asText() + "}:lock:jobs/order-";
+        String command = "REDISCLI_AUTH=\"$1\" redis-cli --user holdfast --tls --cacert /etc/holdfast-redis/ca.crt"
+                + " EVAL \"$2\" 0 \"$3\" " + KEPT_KEYS;
+        return kube.exec(
+                        "holdfast-default-" + node + "-0",
+                        "redis",
+                        "sh",
+                        "-c",
+                        command,
+                        "sh",
+                        password(),
+                        script,
+                        prefix)
+                .strip();
     }
 
     /** Waits until all nodes are replaced. At least two of the three must vote at any time. */

@@ -33,6 +33,7 @@ import java.security.KeyStore;
 import java.security.cert.CertificateFactory;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -40,7 +41,6 @@ import java.util.Set;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.TrustManagerFactory;
 import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
@@ -54,6 +54,7 @@ class LocalNodeRestartTest {
 
     private static final String NODE = "holdfast-eu-0";
     private static final String HOST = "127.0.0.1";
+    private static final String STORAGE = "storage: {size: 1Gi},";
 
     private final Path scratch;
     private final TestNamespace namespace;
@@ -79,21 +80,23 @@ class LocalNodeRestartTest {
                 Metrics.NOOP);
     }
 
-    @BeforeEach
-    void start() throws Exception {
+    /** @param storage a field of the spec with its comma, or nothing */
+    private void start(String storage) throws Exception {
         operator.start();
         login.write(authority, Map.of());
         namespace.createNodeSet("eu", """
-                {maxLeaseDuration: 15s, storage: {size: 1Gi}, external: {clusters: [fra, dub], credentialsSecret: login, tls: Enabled,
+                {maxLeaseDuration: 15s, %5$s external: {clusters: [fra, dub], credentialsSecret: login, tls: Enabled,
                   nodes: {ams: {address: '%1$s:%2$d', run: true}, dub: {address: '%1$s:%3$d', run: true}, fra: {address: '%1$s:%4$d', run: true}}}}\
-                """.formatted(HOST, ports.get(0), ports.get(1), ports.get(2)));
+                """.formatted(HOST, ports.get(0), ports.get(1), ports.get(2), storage));
         namespace.awaitNodeSet("eu", "LocalNodeReady", "NodeSilent");
         Path executable = RedisProcess.executables().toList().getLast();
+        Map<String, byte[]> files = new HashMap<>(
+                login.mountedFiles(namespace.list(StatefulSet.class).getFirst()));
+        files.compute(
+                "users.acl",
+                (_, users) -> (new String(users, UTF_8) + "user test on >test ~* &* +@all\n").getBytes(UTF_8));
         for (int port : ports) {
-            servers.add(new ConfiguredRedis(
-                    executable,
-                    login.mountedFiles(namespace.list(StatefulSet.class).getFirst()),
-                    port));
+            servers.add(new ConfiguredRedis(executable, files, port));
         }
         // Instead of the start of a shared set, which takes half a minute.
         await().atMost(AWAIT_TIMEOUT)
@@ -121,12 +124,35 @@ class LocalNodeRestartTest {
 
     @Test
     void aVotingNodeIsReplacedOnlyWhileAllVoteAndInItsTurn() throws Exception {
+        start(STORAGE);
         // The witness has no engine. That of another cluster lets a node vote again after a restart.
         try (Redlock ofFra = set().sharedBy(List.of("fra", "dub")).open("operator")) {
             await().atMost(AWAIT_TIMEOUT)
                     .until(() -> ofFra.nodeStatus().stream().allMatch(node -> node.state() == NodeStatus.State.VOTING));
             replaceAfterTheOthers();
         }
+    }
+
+    @Test
+    void aNodeWithoutStorageIsReplacedOnlyWhenTheOthersHaveTheKeptKeys() throws Exception {
+        start("");
+        namespace.awaitNodeSet("eu", "KeptKeysCopied", "Copied");
+        NodeSet asTest = nodes.withAdminAccess(
+                namespace.nodeSet("eu"),
+                new Credentials("test", "test", authority.certificate()),
+                it -> it.set(set().uid()));
+        // The node of dub looks as if it had just restarted, and refuses the script of the copy for now.
+        KeptKeysRolloutTest.call(asTest, 1, "ACL", "SETUSER", "holdfast", "-eval");
+        KeptKeysRolloutTest.keep(asTest, 0, asTest.uid(), 1000);
+        KeptKeysRolloutTest.call(asTest, 1, "DEL", "holdfast:{" + asTest.uid() + "}:copy");
+
+        runOutdatedPod();
+        awaitWaiting("until Redis node dub has the keys that were released with keepFor");
+        namespace.awaitNodeSet("eu", "KeptKeysCopied", "CopyFailed");
+
+        KeptKeysRolloutTest.call(asTest, 1, "ACL", "SETUSER", "holdfast", "+eval");
+        awaitEviction();
+        assertThat(KeptKeysRolloutTest.keptOn(asTest, 1)).isEqualTo(1000);
     }
 
     private void replaceAfterTheOthers() throws Exception {
@@ -154,6 +180,7 @@ class LocalNodeRestartTest {
 
     @Test
     void aNodeThatDoesNotFitItsCredentialsIsReplacedAtOnceButASilentOneIsNot() throws Exception {
+        start(STORAGE);
         holdALock();
         servers.getFirst().stopProcess();
         runOutdatedPod();

@@ -27,13 +27,11 @@ import dev.holdfast.operator.nodeset.managed.PodCreationFailures;
 import dev.holdfast.operator.nodeset.placement.NodeSpreader;
 import dev.holdfast.operator.nodeset.placement.NodeSpreader.PlacementAnalysis;
 import dev.holdfast.operator.nodeset.placement.SpreadCondition;
+import dev.holdfast.operator.nodeset.redis.KeptKeysProgress;
 import dev.holdfast.operator.nodeset.redis.NodeClient;
 import dev.holdfast.operator.nodeset.redis.NodeClient.Credentials;
 import dev.holdfast.operator.nodeset.redis.NodeClient.InspectionResult;
 import dev.holdfast.operator.nodeset.redis.NodeFiles;
-import dev.holdfast.redlock.NodeStatus;
-import dev.holdfast.redlock.redis.KeptKeys;
-import dev.holdfast.redlock.redis.SharedNodes.Outcome;
 import io.fabric8.kubernetes.api.model.Pod;
 import io.fabric8.kubernetes.api.model.Service;
 import io.fabric8.kubernetes.api.model.apps.StatefulSet;
@@ -46,7 +44,6 @@ import java.time.Instant;
 import java.util.Comparator;
 import java.util.HashSet;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
@@ -61,11 +58,10 @@ import java.util.stream.Collectors;
  * <ul>
  *   <li>StatefulSets and pods are read before the Redis nodes are inspected. Otherwise, if a pod is replaced in
  *       between, the new pod would appear to count toward the quorum because the old one did.
- *   <li>Keys that stay locked after their release ({@code keepFor}) are copied to a restarted node first. Only then may
- *       its quarantine end early and its pod become Ready, because a Ready pod allows the next node to be evicted. The
- *       quarantine is the time for which a restarted node stays out of the quorum.
+ *   <li>Keys that stay locked after their release ({@code keepFor}) are copied to a restarted node first, for one time
+ *       slice. Until that copy is complete, no other node is evicted, and the restarted pod does not become Ready.
  *   <li>Quarantine monitoring starts before any pod is changed, because a quarantine is timed from when it is first
- *       observed.
+ *       observed. The quarantine is the time for which a restarted node stays out of the quorum.
  * </ul>
  */
 final class NodeSetReconciliation {
@@ -78,6 +74,8 @@ final class NodeSetReconciliation {
      * a new Redis node is running, because its pod becomes Ready only once the node counts toward the quorum.
      */
     private static final Duration STARTUP_POLL_INTERVAL = Duration.ofSeconds(1);
+    /** The pause between two time slices of a copy of kept keys. */
+    private static final Duration COPY_PAUSE = Duration.ofSeconds(1);
 
     /** The collaborators that all node set reconciliations share. */
     record Dependencies(
@@ -146,14 +144,17 @@ final class NodeSetReconciliation {
                 found.nodes().stream().map(pending::withReasonWhyPodIsPending).toList();
         NodeSetStatusBuilder status = new NodeSetStatusBuilder(set, bootstrap, withClusterIps(nodes));
         status.failureCausesByNode = found.failureCausesByNode();
-        boolean areKeepForKeysOnAllNodes = copyKeepForKeysToRestartedNodes(nodes, files.credentials());
+        status.keptKeys = KeptKeysProgress.advance(dependencies.nodeClient, set, files.credentials(), nodes);
         if (tenants.spansAllNamespaces()) {
-            adoptQuarantineTimersStartedAsStandbyReplica(areKeepForKeysOnAllNodes);
+            adoptQuarantineTimersStartedAsStandbyReplica(!nodes.isEmpty()
+                    && nodes.stream().noneMatch(node -> node.state() == State.Unreachable)
+                    && status.keptKeys.awaitedNodes().isEmpty());
         }
         status.quorumExpectedAt = watchQuarantinesAndEstimateQuorumTime(nodes, files.credentials());
-        errors.runOrThrowIfTransient("Pod", () -> dependencies.nodeReplacement.syncReadinessGates(statefulSets, nodes));
+        errors.runOrThrowIfTransient(
+                "Pod", () -> dependencies.nodeReplacement.syncReadinessGates(statefulSets, nodes, status.keptKeys));
         boolean isUpToDate = replaceOutdatedPod(files, statefulSets, reinspectNodes, status);
-        status.spreadCondition = spreadPods(placement, statefulSets, isUpToDate, reinspectNodes);
+        status.spreadCondition = spreadPods(placement, statefulSets, isUpToDate && status.isHealthy(), reinspectNodes);
         status.isRotatingPassword = tenants.isRotatingPassword(files);
         status.capacityCondition = bootstrap.isComplete() ? tenants.capacityCondition() : Optional.empty();
         return status;
@@ -174,13 +175,13 @@ final class NodeSetReconciliation {
         NodeSetStatusBuilder status = new NodeSetStatusBuilder(set, NodeBootstrap.progressOfExternalSet(set), nodes);
         status.failureCausesByNode = found.failureCausesByNode();
         if (!NodeSetNames.isDurable(set)) {
-            copyKeepForKeysToRestartedNodes(nodes, credentials);
+            status.keptKeys = KeptKeysProgress.advance(dependencies.nodeClient, set, credentials, nodes);
         }
         if (NodeSetNames.sharingClusterNames(set).isEmpty()) {
             watchQuarantinesAndEstimateQuorumTime(nodes, credentials);
         }
-        status.rollingUpdatePlan = local.map(
-                it -> dependencies.localNodes.updatePodReadinessAndEvictIfOutdated(it, credentials, nodes, errors));
+        status.rollingUpdatePlan = local.map(it -> dependencies.localNodes.updatePodReadinessAndEvictIfOutdated(
+                it, credentials, nodes, status.keptKeys, errors));
         status.localNodeCondition = local.map(it -> LocalNodeCondition.of(it, nodes));
         status.credentialsSecretError = credentialsSecret.validationError();
         return status;
@@ -259,25 +260,6 @@ final class NodeSetReconciliation {
     }
 
     /**
-     * Copies the keys that stay locked after their release ({@code keepFor}) to Redis nodes that have restarted.
-     * Returns whether all nodes have them.
-     */
-    private boolean copyKeepForKeysToRestartedNodes(List<Node> nodes, Credentials credentials) {
-        if (nodes.stream().filter(node -> node.state() != State.Unreachable).count() <= 1) {
-            return nodes.size() == 1;
-        }
-        List<NodeStatus.State> states = nodes.stream()
-                .map(node -> NodeStatus.State.valueOf(node.state().name().toUpperCase(Locale.ROOT)))
-                .toList();
-        return dependencies
-                .nodeClient
-                .withAdminAccess(
-                        set, credentials, it -> KeptKeys.copy(it.set(NodeSetNames.uid(set)), it.resolver(), states))
-                .stream()
-                .allMatch(new Outcome.Done<>(true)::equals);
-    }
-
-    /**
      * Takes over the timers that this replica started as a standby to measure how long restarted Redis nodes have been
      * in quarantine. The timers restart from zero instead if some node still lacks the keys that stay locked after
      * their release ({@code keepFor}). That leaves time to retry copying those keys before the node rejoins the quorum.
@@ -317,25 +299,25 @@ final class NodeSetReconciliation {
         Optional<Instant> heldUntil = NodeCertificates.restartsBlockedUntil(
                 files, dependencies.settings.secretPropagationTimeout(), dependencies.wallClock.instant());
         ReplacementPlan plan = dependencies.nodeReplacement.replaceNextIfSafe(
-                set, statefulSets, status.nodes, heldUntil, reinspectNodes, errors);
+                set, statefulSets, status.nodes, status.keptKeys, heldUntil, reinspectNodes, errors);
         status.rollingUpdatePlan = status.bootstrapProgress.isComplete() ? Optional.of(plan) : Optional.empty();
         return plan.isComplete() && heldUntil.isEmpty();
     }
 
     /**
-     * Evicts one Redis pod that shares its Kubernetes node with another, provided that all Redis nodes are up to date
-     * and count toward the quorum, and that this reconciliation has had no errors. The PodDisruptionBudget is checked
+     * Evicts one Redis pod that shares its Kubernetes node with another, provided that all Redis nodes are up to date,
+     * have the kept keys and count toward the quorum, and that this reconciliation has had no errors. The PodDisruptionBudget is checked
      * first, because the number of such evictions is limited and even a rejected one would count.
      */
     private Optional<SpreadCondition> spreadPods(
             PlacementAnalysis placement,
             List<StatefulSet> statefulSets,
-            boolean isUpToDate,
+            boolean isSettled,
             Supplier<List<Node>> reinspectNodes) {
         return dependencies.spreader.moveNextIfSafe(
                 placement,
                 statefulSets,
-                () -> isUpToDate
+                () -> isSettled
                         && errors.isEmpty()
                         && NodeDependentResources.allowsEviction(set, context)
                         && reinspectNodes.get().stream()
@@ -369,6 +351,9 @@ final class NodeSetReconciliation {
     }
 
     private Duration pollInterval(NodeSetStatusBuilder status) {
+        if (status.keptKeys.isCopying()) {
+            return COPY_PAUSE;
+        }
         if (status.isHealthy() && tenants.isNamespaceCleanupComplete()) {
             return status.spreadCondition
                             .filter(SpreadCondition::needsAnotherKubernetesNode)

@@ -11,6 +11,7 @@ import dev.holdfast.operator.nodeset.clusters.LocalNodeCondition;
 import dev.holdfast.operator.nodeset.managed.NodeBootstrap.Progress;
 import dev.holdfast.operator.nodeset.managed.NodeReplacement.ReplacementPlan;
 import dev.holdfast.operator.nodeset.placement.SpreadCondition;
+import dev.holdfast.operator.nodeset.redis.KeptKeysProgress;
 import dev.holdfast.redlock.FailureCause;
 import io.fabric8.kubernetes.api.model.Condition;
 import java.time.Clock;
@@ -61,6 +62,9 @@ final class NodeSetStatusBuilder {
     /** The {@code NodesSpread} condition. Empty for external and single-node sets. */
     Optional<SpreadCondition> spreadCondition = Optional.empty();
 
+    /** The {@code KeptKeysCopied} condition. */
+    KeptKeysProgress keptKeys = KeptKeysProgress.NONE;
+
     /** When a quorum is expected again. Empty unless locks are waiting for a quarantine to end. */
     Optional<Instant> quorumExpectedAt = Optional.empty();
 
@@ -82,6 +86,7 @@ final class NodeSetStatusBuilder {
     boolean isHealthy() {
         return areAllNodesVoting()
                 && rollingUpdatePlan.map(ReplacementPlan::isComplete).orElse(true)
+                && keptKeys.awaitedNodes().isEmpty()
                 && !isRotatingPassword;
     }
 
@@ -146,6 +151,7 @@ final class NodeSetStatusBuilder {
         } else {
             conditions.set("UpToDate", false, "ObjectRefused", applyErrorMessage);
         }
+        keptKeys.addTo(conditions);
         spreadCondition.ifPresent(it -> it.addTo(conditions));
         localNodeCondition.ifPresent(it -> it.addTo(conditions));
         clusterAgreementCondition.ifPresent(

@@ -82,11 +82,16 @@ final class NodeKeys {
         return prefix + "over-quota";
     }
 
+    /** The key of the node's {@link CopyProgress}. */
+    String copyProgressKey() {
+        return prefix + "copy";
+    }
+
     /**
-     * The key in which {@link KeptKeys} records that it has copied the {@code keepFor} entries to this Redis node, so
-     * that it does not repeat the copy.
+     * The key in which earlier releases recorded that a node has all kept keys. Its value begins with the server's
+     * {@code run_id} and a space. They overwrite any other value, so {@link CopyProgress} has its own key.
      */
-    String keyThatMarksKeepForCopyDone() {
+    String legacyCopyDoneKey() {
         return prefix + "copied";
     }
 

@@ -32,7 +32,9 @@ public record NodeUser(String name, Rights rights, String uid, List<String> pass
         /** The user may use locks by calling the {@link Functions} that are loaded on the Redis nodes. */
         FUNCTIONS(" +fcall"),
         /** The user may use locks by sending Lua scripts. */
-        SCRIPTS(" +eval +evalsha +script|load");
+        SCRIPTS(" +eval +evalsha +script|load"),
+        /** Like {@link #SCRIPTS}, and the user may also read the node's keys for {@link KeptKeys}. */
+        SCRIPTS_AND_SCAN(" +eval +evalsha +script|load +scan +pttl");
 
         private final String scriptAclRules;
 
@@ -116,7 +118,10 @@ public record NodeUser(String name, Rights rights, String uid, List<String> pass
         if (!keys.find()) {
             return new NodeUser(words[1], Rights.EVERYTHING, "", hashes);
         }
-        Rights rights = line.contains(Rights.FUNCTIONS.scriptAclRules) ? Rights.FUNCTIONS : Rights.SCRIPTS;
+        Rights rights = Stream.of(Rights.FUNCTIONS, Rights.SCRIPTS_AND_SCAN)
+                .filter(candidate -> line.contains(candidate.scriptAclRules))
+                .findFirst()
+                .orElse(Rights.SCRIPTS);
         return new NodeUser(words[1], rights, keys.group(1), hashes);
     }
 

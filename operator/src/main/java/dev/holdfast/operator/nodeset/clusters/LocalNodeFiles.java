@@ -86,7 +86,9 @@ final class LocalNodeFiles {
                 .distinct()
                 .sorted()
                 .toList();
-        NodeUser user = new NodeUser(credentials.user(), Rights.SCRIPTS, NodeSetNames.uid(node.set()), hashes);
+        // The operators log in as this user too. Unless the set is durable, they copy its kept keys between the nodes.
+        Rights rights = NodeSetNames.isDurable(node.set()) ? Rights.SCRIPTS : Rights.SCRIPTS_AND_SCAN;
+        NodeUser user = new NodeUser(credentials.user(), rights, NodeSetNames.uid(node.set()), hashes);
         try {
             return new LocalNodeFiles(
                     node,
@@ -123,7 +125,10 @@ final class LocalNodeFiles {
                 before,
                 names.nodeFilesSecretName(),
                 Map.of(RedisConfiguration.FILE_NAME, configuration, NodeFiles.ACL_FILE, users, SALT_KEY, salt));
-        return NodeUser.hash(salt + configuration + users + certificate);
+        // The permission to scan is no reason to restart: a node that lacks it would lose its kept keys in that
+        // restart.
+        NodeUser withoutScan = new NodeUser(user.name(), Rights.SCRIPTS, user.uid(), user.passwordHashes());
+        return NodeUser.hash(salt + configuration + NodeUser.file(List.of(withoutScan)) + certificate);
     }
 
     /** Returns the CA's expiry time if that is within 30 days. Otherwise empty, and also without TLS. */

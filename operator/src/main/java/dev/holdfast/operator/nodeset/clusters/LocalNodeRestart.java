@@ -7,6 +7,7 @@ import dev.holdfast.operator.api.NodeSetNames;
 import dev.holdfast.operator.nodeset.clusters.LocalNodes.LocalNodeSnapshot;
 import dev.holdfast.operator.nodeset.managed.NodeReplacement;
 import dev.holdfast.operator.nodeset.managed.NodeReplacement.ReplacementPlan;
+import dev.holdfast.operator.nodeset.redis.KeptKeysProgress;
 import dev.holdfast.operator.nodeset.redis.NodeClient;
 import dev.holdfast.operator.nodeset.redis.NodeClient.Credentials;
 import dev.holdfast.redlock.redis.RestartTurn;
@@ -51,11 +52,15 @@ final class LocalNodeRestart {
 
     /**
      * Updates the readiness gate of this cluster's Redis pod, and evicts the pod if its template is outdated. Unless
-     * {@link #canSkipRestartLock} is true, the eviction waits until all Redis nodes count toward the quorum and this
-     * cluster holds the cross-cluster restart lock. The returned plan counts only this cluster's node.
+     * {@link #canSkipRestartLock} is true, the eviction waits until all Redis nodes count toward the quorum, the others
+     * have the kept keys, and this cluster holds the cross-cluster restart lock. The returned plan counts only this cluster's node.
      */
     ReplacementPlan updatePodReadinessAndEvictIfOutdated(
-            LocalNodeSnapshot localNodeSnapshot, Credentials credentials, List<Node> nodeStates, ApplyErrors errors) {
+            LocalNodeSnapshot localNodeSnapshot,
+            Credentials credentials,
+            List<Node> nodeStates,
+            KeptKeysProgress keptKeys,
+            ApplyErrors errors) {
         LocalNode node = localNodeSnapshot.node();
         if (localNodeSnapshot.statefulSet().isEmpty()) {
             return planWaitingFor("Redis node " + node.name() + " has a StatefulSet");
@@ -63,7 +68,9 @@ final class LocalNodeRestart {
         StatefulSet statefulSet = localNodeSnapshot.statefulSet().get();
         Node own = nodeStates.get(node.nodeIndex());
         List<Node> asPod = List.of(new Node(node.objectName(), own.address(), own.state(), own.reason(), null));
-        errors.runOrThrowIfTransient("Pod", () -> nodeReplacement.syncReadinessGates(List.of(statefulSet), asPod));
+        // The budget covers only this pod, so keeping it unready would not protect the other nodes' kept keys.
+        errors.runOrThrowIfTransient(
+                "Pod", () -> nodeReplacement.syncReadinessGates(List.of(statefulSet), asPod, KeptKeysProgress.NONE));
         boolean isTerminating = localNodeSnapshot
                 .pod()
                 .map(pod -> pod.getMetadata().getDeletionTimestamp() != null)
@@ -88,7 +95,9 @@ final class LocalNodeRestart {
         Optional<String> obstacle =
                 canSkipRestartLock(own, localNodeSnapshot.pod().orElseThrow())
                         ? Optional.empty()
-                        : describeWaitForNonVotingNode(nodeStates).or(() -> acquireRestartLock(node, credentials));
+                        : describeWaitForNonVotingNode(nodeStates)
+                                .or(() -> describeWaitForKeptKeys(own, keptKeys))
+                                .or(() -> acquireRestartLock(node, credentials));
         if (obstacle.isPresent()) {
             return planWaitingFor(obstacle.get());
         }
@@ -130,6 +139,14 @@ final class LocalNodeRestart {
                 .filter(node -> node.state() != State.Voting)
                 .findFirst()
                 .map(node -> "Redis node " + node.name() + " votes again");
+    }
+
+    /** Of the nodes that lack kept keys, only the latest to restart may be replaced, because it has the fewest. */
+    private static Optional<String> describeWaitForKeptKeys(Node own, KeptKeysProgress keptKeys) {
+        return keptKeys.awaitedNodes().stream()
+                .findFirst()
+                .filter(node -> !node.equals(own.name()))
+                .map(KeptKeysProgress::describeWaitFor);
     }
 
     /**

@@ -11,6 +11,7 @@ import dev.holdfast.operator.nodeset.external.ExternalCredentialsSecret;
 import dev.holdfast.operator.nodeset.managed.NodeDependentResources;
 import dev.holdfast.operator.nodeset.managed.NodeReplacement;
 import dev.holdfast.operator.nodeset.managed.NodeReplacement.ReplacementPlan;
+import dev.holdfast.operator.nodeset.redis.KeptKeysProgress;
 import dev.holdfast.operator.nodeset.redis.NodeClient;
 import io.fabric8.kubernetes.api.model.HasMetadata;
 import io.fabric8.kubernetes.api.model.Pod;
@@ -138,8 +139,9 @@ public final class LocalNodes {
             LocalNodeSnapshot localNodeSnapshot,
             NodeClient.Credentials credentials,
             List<Node> nodeStates,
+            KeptKeysProgress keptKeys,
             ApplyErrors errors) {
         return localNodeRestart.updatePodReadinessAndEvictIfOutdated(
-                localNodeSnapshot, credentials, nodeStates, errors);
+                localNodeSnapshot, credentials, nodeStates, keptKeys, errors);
     }
 }

@@ -11,6 +11,8 @@ import dev.holdfast.operator.api.Evictions;
 import dev.holdfast.operator.api.Json;
 import dev.holdfast.operator.api.NodeSetNames;
 import dev.holdfast.operator.nodeset.placement.NodeSpreader;
+import dev.holdfast.operator.nodeset.redis.KeptKeysProgress;
+import dev.holdfast.redlock.redis.KeptKeys;
 import io.fabric8.kubernetes.api.model.ObjectMeta;
 import io.fabric8.kubernetes.api.model.Pod;
 import io.fabric8.kubernetes.api.model.apps.StatefulSet;
@@ -21,10 +23,12 @@ import io.fabric8.kubernetes.client.dsl.PodResource;
 import io.fabric8.kubernetes.client.dsl.base.PatchContext;
 import io.fabric8.kubernetes.client.dsl.base.PatchType;
 import java.time.Instant;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
@@ -67,18 +71,19 @@ public final class NodeReplacement implements NodeSpreader.Evictor {
             RedisNodeSet set,
             List<StatefulSet> statefulSets,
             List<Node> nodeStates,
+            KeptKeysProgress keptKeys,
             Optional<Instant> blockedUntil,
             Supplier<List<Node>> reinspect,
             ApplyErrors errors) {
         int desiredNodeCount = set.getSpec().nodes();
-        ReplacementPlan plan = ReplacementPlan.of(desiredNodeCount, statefulSets, nodeStates);
+        ReplacementPlan plan = ReplacementPlan.of(desiredNodeCount, statefulSets, nodeStates, keptKeys);
         if (blockedUntil.isPresent()) {
             return plan.postponedUntil(
                     "all sidecars have the new secrets of the Redis nodes, at " + blockedUntil.get());
         }
         plan.nextToReplace()
                 .filter(node -> !hasTerminatingPod(statefulSets)
-                        && ReplacementPlan.of(desiredNodeCount, statefulSets, reinspect.get())
+                        && ReplacementPlan.of(desiredNodeCount, statefulSets, reinspect.get(), keptKeys)
                                 .nextToReplace()
                                 .equals(Optional.of(node)))
                 .flatMap(name -> statefulSets.stream()
@@ -107,12 +112,20 @@ public final class NodeReplacement implements NodeSpreader.Evictor {
     /**
      * Sets each Redis pod's readiness gate to whether the node counts toward the quorum, because the
      * PodDisruptionBudget counts Ready pods. Unreachable nodes are left unchanged, because they may be unreachable only
-     * from the operator.
+     * from the operator. A voting node's gate stays closed if {@link #nodeToKeepUnready} names it.
      *
      * @param statefulSets the set's StatefulSets, read before the nodes were inspected
      */
-    public void syncReadinessGates(List<StatefulSet> statefulSets, List<Node> nodeStates) {
-        for (StatefulSet set : statefulSets) {
+    public void syncReadinessGates(List<StatefulSet> statefulSets, List<Node> nodeStates, KeptKeysProgress keptKeys) {
+        Set<String> ready = statefulSets.stream()
+                .filter(NodeReplacement::isReady)
+                .map(set -> set.getMetadata().getName())
+                .collect(Collectors.toSet());
+        Optional<String> keptUnready = nodeToKeepUnready(nodeStates, ready, keptKeys);
+        // Close gates before opening others, so that the budget allows no eviction in between.
+        for (StatefulSet set : statefulSets.stream()
+                .sorted(Comparator.comparing(each -> !isReady(each)))
+                .toList()) {
             String name = set.getMetadata().getName();
             if (nodeStates.isEmpty()
                     && isReady(set)
@@ -124,13 +137,33 @@ public final class NodeReplacement implements NodeSpreader.Evictor {
                 // Make the outdated pod not Ready, so that it counts as not voting and is replaced first.
                 setReadinessGate(set, false);
             }
-            State stateMatchingReadiness = isReady(set) ? State.Voting : State.Quarantined;
             nodeStates.stream()
-                    .filter(node -> node.name().equals(name)
-                            && node.state() != stateMatchingReadiness
-                            && node.state() != State.Unreachable)
-                    .forEach(node -> setReadinessGate(set, node.state() == State.Voting));
+                    .filter(node -> node.name().equals(name) && node.state() != State.Unreachable)
+                    .map(node -> node.state() == State.Voting && !keptUnready.equals(Optional.of(name)))
+                    .filter(isOpen -> isOpen != isReady(set))
+                    .forEach(isOpen -> setReadinessGate(set, isOpen));
         }
+    }
+
+    /**
+     * Returns the voting node whose pod must not be Ready, so that the PodDisruptionBudget protects the other nodes
+     * until the kept keys are copied. The budget always allows the eviction of a pod that is not Ready. So this is at
+     * most one node, and none if another pod is not Ready anyway: a drain could otherwise evict a majority.
+     *
+     * @param readyNodes the names of the nodes whose pods are Ready now
+     */
+    static Optional<String> nodeToKeepUnready(
+            List<Node> nodeStates, Set<String> readyNodes, KeptKeysProgress keptKeys) {
+        boolean isAnyPodUnreadyAnyway = nodeStates.stream()
+                .anyMatch(node -> node.state() == State.Quarantined
+                        || (node.state() == State.Unreachable && !readyNodes.contains(node.name())));
+        return keptKeys.awaitedNodes().stream()
+                .filter(name -> !isAnyPodUnreadyAnyway
+                        && nodeStates.stream()
+                                .anyMatch(node -> node.name().equals(name) && node.state() == State.Voting))
+                // A failed read is no evidence that a Ready node lacks keys.
+                .filter(name -> keptKeys.stateOf(name) != KeptKeys.State.UNKNOWN || !readyNodes.contains(name))
+                .min(Comparator.comparing(readyNodes::contains));
     }
 
     private void setReadinessGate(StatefulSet node, boolean votes) {
@@ -191,6 +224,8 @@ public final class NodeReplacement implements NodeSpreader.Evictor {
      * cannot tell whether nodes vote, it replaces one and waits until that node votes. An operator that is cut off from
      * all nodes therefore takes down at most one.
      *
+     * <p>While a node lacks the kept keys, only that node and non-voting ones are replaced.
+     *
      * @param nodeCount the number of nodes
      * @param upToDateCount the number of nodes that run the current template
      * @param nextToReplace the StatefulSet whose pod is replaced next
@@ -200,7 +235,8 @@ public final class NodeReplacement implements NodeSpreader.Evictor {
             int nodeCount, int upToDateCount, Optional<String> nextToReplace, Optional<String> waitingFor) {
 
         /** Computes the plan from the StatefulSets and the inspected node states. */
-        static ReplacementPlan of(int desiredNodeCount, List<StatefulSet> sets, List<Node> nodeStates) {
+        static ReplacementPlan of(
+                int desiredNodeCount, List<StatefulSet> sets, List<Node> nodeStates, KeptKeysProgress keptKeys) {
             Map<String, State> states = nodeStates.stream().collect(Collectors.toMap(Node::name, Node::state));
             return of(
                     desiredNodeCount,
@@ -211,7 +247,8 @@ public final class NodeReplacement implements NodeSpreader.Evictor {
                                             node,
                                             states.getOrDefault(
                                                     node.getMetadata().getName(), State.Unreachable))))
-                            .toList());
+                            .toList(),
+                    keptKeys);
         }
 
         private static VoteState voteState(StatefulSet node, State state) {
@@ -230,7 +267,7 @@ public final class NodeReplacement implements NodeSpreader.Evictor {
          *     are inspected. Otherwise a pod that is replaced in between would appear to be both up to date and, like
          *     its predecessor, part of the quorum
          */
-        static ReplacementPlan of(int desiredNodeCount, List<NodeUpdateState> updateStates) {
+        static ReplacementPlan of(int desiredNodeCount, List<NodeUpdateState> updateStates, KeptKeysProgress keptKeys) {
             if (updateStates.size() < desiredNodeCount) {
                 return new ReplacementPlan(
                         desiredNodeCount, 0, Optional.empty(), Optional.of("each Redis node has a StatefulSet"));
@@ -252,11 +289,37 @@ public final class NodeReplacement implements NodeSpreader.Evictor {
             Optional<String> anyOutdated = firstMatchingName(updateStates, NodeUpdateState::isOutdated);
             Optional<String> nextToReplace = outdatedNonVoting.or(
                     () -> awaitedNode.isPresent() ? Optional.empty() : unknown.or(() -> anyOutdated));
-            return new ReplacementPlan(
+            ReplacementPlan plan = new ReplacementPlan(
                     updateStates.size(),
                     upToDateCount,
                     nextToReplace,
                     nextToReplace.isPresent() ? Optional.empty() : awaitedNode.map(node -> node + " votes again"));
+            return outdatedNonVoting.isPresent() || nextToReplace.isEmpty()
+                    ? plan
+                    : plan.protectingKeptKeys(updateStates, keptKeys);
+        }
+
+        /**
+         * Returns this plan if no node lacks kept keys. Otherwise the plan waits for them, or replaces the node that
+         * lacks them again, because its new template may give it the memory for them.
+         */
+        private ReplacementPlan protectingKeptKeys(List<NodeUpdateState> updateStates, KeptKeysProgress keptKeys) {
+            Predicate<NodeUpdateState> isUnreachable = node -> node.voteState() == VoteState.UNKNOWN;
+            boolean isAnyUnreachable = updateStates.stream().anyMatch(isUnreachable);
+            // A copy that waits only for an unreachable node must not keep that node from being replaced.
+            List<NodeUpdateState> awaited = keptKeys.awaitedNodes().stream()
+                    .filter(name -> !isAnyUnreachable || keptKeys.stateOf(name) != KeptKeys.State.SOURCE_UNREACHABLE)
+                    .flatMap(name ->
+                            updateStates.stream().filter(node -> node.node().equals(name)))
+                    .toList();
+            if (awaited.isEmpty()) {
+                return this;
+            }
+            NodeUpdateState latest = awaited.getFirst();
+            boolean canSpareLatest = !isAnyUnreachable || isUnreachable.test(latest);
+            return canSpareLatest && awaited.stream().allMatch(NodeUpdateState::isOutdated)
+                    ? new ReplacementPlan(nodeCount, upToDateCount, Optional.of(latest.node()), Optional.empty())
+                    : postponedUntil(KeptKeysProgress.describeWaitFor(latest.node()));
         }
 
         private static Optional<String> firstMatchingName(

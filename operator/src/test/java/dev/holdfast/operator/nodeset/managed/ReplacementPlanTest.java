@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.holdfast.operator.nodeset.managed.NodeReplacement.ReplacementPlan;
 import dev.holdfast.operator.nodeset.managed.NodeReplacement.ReplacementPlan.NodeUpdateState;
 import dev.holdfast.operator.nodeset.managed.NodeReplacement.ReplacementPlan.VoteState;
+import dev.holdfast.operator.nodeset.redis.KeptKeysProgress;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -15,7 +16,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 class ReplacementPlanTest {
 
     /** Two characters a node. Vote: V yes, - no, ~ unknown. Template: o old, n new, ? not observed yet, 0 no pod. */
-    private static ReplacementPlan of(String nodes) {
+    static ReplacementPlan of(String nodes, KeptKeysProgress keptKeys) {
         List<NodeUpdateState> members = new ArrayList<>();
         for (String node : Arrays.asList(nodes.split(" "))) {
             int pods = node.charAt(1) == '0' ? 0 : 1;
@@ -27,7 +28,11 @@ class ReplacementPlanTest {
             };
             members.add(new NodeUpdateState("node-" + members.size(), voteState, pods, updated, node.charAt(1) != '?'));
         }
-        return ReplacementPlan.of(members.size(), members);
+        return ReplacementPlan.of(members.size(), members, keptKeys);
+    }
+
+    private static ReplacementPlan of(String nodes) {
+        return of(nodes, KeptKeysProgress.NONE);
     }
 
     @ParameterizedTest
@@ -64,8 +69,10 @@ class ReplacementPlanTest {
         List<NodeUpdateState> two = List.of(
                 new NodeUpdateState("node-0", VoteState.VOTING, 1, 0, true),
                 new NodeUpdateState("node-1", VoteState.VOTING, 1, 0, true));
-        assertThat(ReplacementPlan.of(3, two).nextToReplace()).isEmpty();
-        assertThat(ReplacementPlan.of(3, two).isComplete()).isFalse();
+        assertThat(ReplacementPlan.of(3, two, KeptKeysProgress.NONE).nextToReplace())
+                .isEmpty();
+        assertThat(ReplacementPlan.of(3, two, KeptKeysProgress.NONE).isComplete())
+                .isFalse();
     }
 
     @Test

@@ -6,7 +6,7 @@ if #KEYS==0 then
   local step=call('SCAN',ARGV[1],'MATCH',ARGV[2],'COUNT',300)
   local answer={step[1]}
   for _,key in ipairs(step[2]) do
-    local entry=#key<=500 and call('MGET',key)[1]
+    local entry=#key<=1000 and call('MGET',key)[1]
     local record=entry and #entry<=100 and match(entry,'^%d+ (! %d+ %d+) 0 %-$')
     -- A bar has no expiry.
     local left=record and call('PTTL',key) or 0
