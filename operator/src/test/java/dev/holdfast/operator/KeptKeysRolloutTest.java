@@ -71,7 +71,9 @@ class KeptKeysRolloutTest {
                 toFirst.delay(100);
                 redis.replace(first);
                 namespace.makeReady(first);
-                server.client().resource(namespace.outdatedPodOf(first)).create();
+                Pod replaced = namespace.outdatedPodOf(first);
+                replaced.getMetadata().getLabels().put("controller-revision-hash", "new");
+                server.client().resource(replaced).create();
 
                 // Then
                 await().atMost(AWAIT_TIMEOUT.multipliedBy(2))
