@@ -142,7 +142,9 @@ export class Sidecar {
         onResponseEnd: () => finish(this.#parse(status, sentAt, chunks)),
         onResponseError: (_, error) => finish(this.#noResponse(sentAt, error.message)),
       };
-      withRealSetImmediate(() => connection.dispatch({ method, path, headers, body: body && JSON.stringify(body) }, handler));
+      // Under jsdom, which has no setImmediate, undici cannot keep a connection open, because the timers have no unref.
+      const reset = typeof setImmediate === "undefined";
+      withRealSetImmediate(() => connection.dispatch({ method, path, headers, body: body && JSON.stringify(body), reset }, handler));
     });
   }
 
