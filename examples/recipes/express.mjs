@@ -9,7 +9,7 @@ app.post("/orders/:order/payment", async (request, response, next) => {
   const { order } = request.params;
   try {
     await holdfast.withKey("orders", order, { waitMs: 5000 }, async ({ fencingToken, signal }) => {
-      console.log(`paying ${order} with token ${fencingToken}`);
+      console.log(`paying ${JSON.stringify(order)} with token ${fencingToken}`);
       await setTimeout(1000, null, { signal }); // Your work, from the start of its transaction to the commit.
     });
     response.sendStatus(204); // Only now is it certain that the lease has lasted.
