@@ -85,8 +85,8 @@ export interface Response extends Grant {
 }
 
 export function lockPath(lock: string): string {
-  if (typeof lock !== "string" || lock.length > MAX_LOCK_NAME_LENGTH || !lock.isWellFormed()) {
-    throw new HoldfastError(`a lock's name is a string of at most ${MAX_LOCK_NAME_LENGTH} characters; pass the name of a DistributedLock`);
+  if (typeof lock !== "string" || lock.length > MAX_LOCK_NAME_LENGTH || /\p{C}/u.test(lock)) {
+    throw new HoldfastError(`a lock's name is a string of at most ${MAX_LOCK_NAME_LENGTH} printable characters; pass the name of a DistributedLock`);
   }
   return `/v1/locks/${encodeURIComponent(lock)}`;
 }

@@ -36,6 +36,7 @@ test("wrong calls say what to do, and hold nothing", async () => {
     () => client.withKeys("orders", [], assert.fail),
     () => client.withKeys("orders", Array(17).keys(), assert.fail),
     () => client.withKey("o".repeat(254), "a", assert.fail),
+    () => client.lead("re\nports", assert.fail),
     () => client.once("orders", "a", assert.fail),
     () => client.lead("reports", Promise.resolve()),
   ];
