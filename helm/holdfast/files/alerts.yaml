@@ -283,6 +283,20 @@ groups:
             A container of pod {{ $labels.pod }} has restarted, and {{ $value }} keys with autoRenew were not used since. The sidecar keeps
             them, because another container may rely on them. If none does, delete the pod.
           runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastorphanedkeys
+      - alert: HoldfastKeyStuck
+        # The gauge starts again with each new holder, and is 0 if nobody waits. So neither a busy key nor a long job alone fires this.
+        expr: |-
+          max by (namespace, lock) (holdfast_key_blocked_seconds) >= 60
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: A key of lock {{ $labels.namespace }}/{{ $labels.lock }} is stuck
+          description: >-
+            Calls for a key of lock {{ $labels.lock }} in namespace {{ $labels.namespace }} have been waiting or timing out for
+            {{ $value | humanizeDuration }}, and the key has had no new holder. kubectl holdfast keys names the key and its holder. If
+            that work hangs, end its database transaction, and run kubectl holdfast revoke.
+          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastkeystuck
   - name: holdfast-nodes
     rules:
       - alert: HoldfastNoQuorum

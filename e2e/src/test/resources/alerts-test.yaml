@@ -277,6 +277,35 @@ tests:
       - expr: 'count_over_time(ALERTS{alertname="HoldfastMutexLeaseLost", alertstate="firing"}[2h])'
         eval_time: 10m
 
+  - name: the calls of two pods wait for one lease of a key, until it is revoked
+    interval: 15s
+    input_series:
+      - series: 'holdfast_key_blocked_seconds{namespace="shop", lock="orders", pod="a"}'
+        values: '0+15x20 0x20'
+      - series: 'holdfast_key_blocked_seconds{namespace="shop", lock="orders", pod="b"}'
+        values: '0 0+15x19 0x20'
+    promql_expr_test:
+      - expr: 'ALERTS{alertname="HoldfastKeyStuck", alertstate="firing"}'
+        eval_time: 3m
+        exp_samples:
+          - labels: 'ALERTS{alertname="HoldfastKeyStuck", alertstate="firing", severity="warning", namespace="shop", lock="orders"}'
+            value: 1
+      - expr: 'ALERTS{alertname="HoldfastKeyStuck"}'
+        eval_time: 7m
+
+  - name: calls always wait for a key whose holders change, and nobody waits for a long job
+    interval: 15s
+    input_series:
+      - series: 'holdfast_key_blocked_seconds{namespace="shop", lock="orders", pod="a"}'
+        values: '0+15x3 0+15x3 0+15x3 0+15x5 0+15x3 0+15x3 0+15x3'
+      - series: 'holdfast_lock_waiters{namespace="shop", lock="orders", pod="a"}'
+        values: '20x29'
+      - series: 'holdfast_key_blocked_seconds{namespace="shop", lock="reports", pod="a"}'
+        values: '0x29'
+    promql_expr_test:
+      - expr: 'count_over_time(ALERTS{alertname="HoldfastKeyStuck", alertstate="firing"}[2h])'
+        eval_time: 7m
+
   - name: every tenth renewal is missed
     interval: 15s
     input_series:

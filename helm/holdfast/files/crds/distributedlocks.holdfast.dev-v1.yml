@@ -199,7 +199,8 @@ spec:
                 description: "How many pods may hold the lock at once. In mode Mutex,\
                   \ how many callers may hold each key at once. Each holder has a\
                   \ slot with its own lease and fencing tokens. If you lower the number,\
-                  \ the surplus holders hand over within a minute or two."
+                  \ the surplus holders hand over when the change has reached their\
+                  \ sidecars, which the condition SettingsApplied shows."
                 format: "int64"
                 maximum: 50.0
                 minimum: 1.0
@@ -459,10 +460,11 @@ spec:
                 maxItems: 9
                 type: "array"
               conditions:
-                description: "Every lock has the conditions Ready, NodeSetReady and\
-                  \ Held. Degraded appears while a holder does not work or gets no\
-                  \ traffic, pods lack the readiness gate, or the Redis nodes contradict\
-                  \ what a pod reports. Suspended appears with spec.suspend, and Preferred\
+                description: "Every lock has the conditions Ready, NodeSetReady, Held\
+                  \ and SettingsApplied. Held is Unknown in mode Mutex. Degraded appears\
+                  \ while a holder does not work or gets no traffic, a key is stuck,\
+                  \ pods lack the readiness gate, or the Redis nodes contradict what\
+                  \ a pod reports. Suspended appears with spec.suspend, and Preferred\
                   \ with spec.prefer. StandbyReady appears if clusters share the lock.\
                   \ HandedOver appears with the annotation holdfast.dev/hand-over."
                 items:

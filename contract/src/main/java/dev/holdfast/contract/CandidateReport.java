@@ -19,6 +19,12 @@ import org.jspecify.annotations.Nullable;
 public record CandidateReport(Cause cause, String message) {
 
     private static final String FOLLOWS_POD = "follows pod ";
+    private static final String STUCK_KEY = "its calls have waited over a minute for a key";
+    private static final Pattern STUCK_KEY_HOLDER_PATTERN =
+            Pattern.compile(STUCK_KEY + " that pod ([a-z0-9.-]+) holds$");
+
+    /** How long calls must have waited for one lease of a key before the key counts as stuck. */
+    public static final Duration STUCK_KEY_THRESHOLD = Duration.ofMinutes(1);
 
     /** Why a pod does not hold a lock. */
     public enum Cause {
@@ -36,7 +42,10 @@ public record CandidateReport(Cause cause, String message) {
         NOT_ASKING(ConditionReasons.NOT_HELD, "not-polling"),
 
         /** Another pod still uses a different shard count. */
-        OTHER_SHARD_COUNT(ConditionReasons.NOT_HELD, "other-shard-count");
+        OTHER_SHARD_COUNT(ConditionReasons.NOT_HELD, "other-shard-count"),
+
+        ON_DEMAND(ConditionReasons.ON_DEMAND, ""),
+        KEY_STUCK(ConditionReasons.KEY_STUCK, "");
 
         private static final Pattern CAUSE_CODE_PATTERN = Pattern.compile("(?:^|[,;] )([a-z-]+)(?::|$)");
 
@@ -95,6 +104,28 @@ public record CandidateReport(Cause cause, String message) {
     /** Creates the report of a pod that has joined a Shards lock, but owns none of its shards. */
     public static CandidateReport withoutShard(int shards) {
         return new CandidateReport(Cause.CAMPAIGNING, "takes part, and has none of " + shards + " shards");
+    }
+
+    /** Creates the usual report for a Mutex lock. It stays the same whichever keys the pod holds. */
+    public static CandidateReport onDemand() {
+        return new CandidateReport(Cause.ON_DEMAND, "acquires keys on demand");
+    }
+
+    /**
+     * Creates the report of a pod whose calls have waited {@link #STUCK_KEY_THRESHOLD} for one lease of a key. It does
+     * not name the key, because everybody with the role {@code view} can read it.
+     *
+     * @param holder the pod that has the lease, if it is known
+     */
+    public static CandidateReport keyStuck(Optional<String> holder) {
+        return new CandidateReport(
+                Cause.KEY_STUCK,
+                STUCK_KEY + holder.map(pod -> " that pod " + pod + " holds").orElse(""));
+    }
+
+    /** Parses the holder from the text of {@link #keyStuck}. See {@link ConditionMessage#stuckKeyHolder}. */
+    static Optional<String> parseStuckKeyHolder(String text) {
+        return STUCK_KEY_HOLDER_PATTERN.matcher(text).results().findAny().map(found -> found.group(1));
     }
 
     public static CandidateReport suspended() {

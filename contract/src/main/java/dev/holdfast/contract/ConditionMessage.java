@@ -22,7 +22,7 @@ import org.jspecify.annotations.Nullable;
  *
  * @param nextShards the new shard count from {@link LockFile#nextShards} that the sidecar confirms; 0 for none
  * @param report the text of a {@link HoldReport}, a {@link ShardReport} or a {@link CandidateReport}. It may begin with
- *     the format number, and with flags that this release does not know
+ *     flags that this release does not know, the {@linkplain #revision revision of the settings}, and the format number
  */
 public record ConditionMessage(int nextShards, Set<Flag> flags, String report) {
 
@@ -36,6 +36,8 @@ public record ConditionMessage(int nextShards, Set<Flag> flags, String report) {
     private static final String FORMAT_NUMBER = "format " + PodContract.FORMAT + ", ";
 
     private static final Pattern READY_FOR_SHARD_COUNT_PATTERN = Pattern.compile("ready for ([1-9]\\d{0,8}) shards; ");
+    private static final Pattern REVISION_PATTERN =
+            Pattern.compile("(?:^|, )settings (" + LockFile.REVISION_REGEX + "), ");
 
     /**
      * A fact about a pod, written as a short phrase near the start of its condition's message. Flags are written in
@@ -65,6 +67,7 @@ public record ConditionMessage(int nextShards, Set<Flag> flags, String report) {
         ASKING("asking, "),
         /**
          * The sidecar has applied the lock's custom {@link LockFile#handOverTimeout}, instead of the default timeout.
+         * Only the operator of format 7 uses this flag. Later ones compare the {@link #revision}.
          */
         HAND_OVER_TIMEOUT("with handOverTimeout, "),
         /**
@@ -153,6 +156,29 @@ public record ConditionMessage(int nextShards, Set<Flag> flags, String report) {
      */
     public ConditionMessage readyFor(int shards) {
         return new ConditionMessage(shards, flags, report);
+    }
+
+    /**
+     * Returns a copy in which the sidecar confirms that it has applied this revision of the lock's settings. Call it
+     * last, because it adds nothing if the message would then exceed {@link #LONGEST}.
+     *
+     * @param revision the result of {@link LockFile#revisionIn}. It is empty under an operator of format 7, which
+     *     therefore gets the messages that it expects
+     */
+    public ConditionMessage withRevision(Optional<String> revision) {
+        return revision.map(it -> new ConditionMessage(nextShards, flags, "settings " + it + ", " + report))
+                .filter(message -> message.text().length() <= LONGEST)
+                .orElse(this);
+    }
+
+    /** Returns the revision of the lock's settings that the sidecar has applied, if it reports one. */
+    public Optional<String> revision() {
+        return REVISION_PATTERN.matcher(report).results().findFirst().map(found -> found.group(1));
+    }
+
+    /** Returns the pod that holds the key for which this pod's calls have long been waiting, if the message names one. */
+    public Optional<String> stuckKeyHolder() {
+        return CandidateReport.parseStuckKeyHolder(report);
     }
 
     /** Returns the text that the sidecar writes into the condition. */

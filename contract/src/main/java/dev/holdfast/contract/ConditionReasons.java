@@ -21,5 +21,11 @@ public final class ConditionReasons {
     /** The pod no longer holds the lock, but its condition still said {@link #HELD}, so the operator overwrote it. */
     public static final String SUPERSEDED = "Superseded";
 
+    /** The lock has mode Mutex, so the pod acquires its keys on demand. */
+    public static final String ON_DEMAND = "OnDemand";
+
+    /** As {@link #ON_DEMAND}, but the pod's calls have long been waiting or timing out on one lease of a key. */
+    public static final String KEY_STUCK = "KeyStuck";
+
     private ConditionReasons() {}
 }

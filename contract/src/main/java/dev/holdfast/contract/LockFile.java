@@ -53,6 +53,9 @@ public record LockFile(
     /** The file name extension of lock files. */
     public static final String SUFFIX = ".json";
 
+    /** The form of a {@linkplain #revisionIn revision}. */
+    static final String REVISION_REGEX = "[0-9a-f]{8}";
+
     /**
      * Written as {@code nodes} when the addresses are in {@code limitedNodes}. A sidecar that would ignore the lease
      * limit rejects this invalid address, and quotes it in its error message. Its leases would otherwise outlast the
@@ -216,6 +219,21 @@ public record LockFile(
         idleUntil.ifPresent(until -> json.put("idleUntil", until.name()));
         handOverTimeout.ifPresent(timeout -> json.put("handOverTimeout", DurationText.format(timeout)));
         return json;
+    }
+
+    /** Converts the settings like {@link #toJson()}, and adds their {@linkplain #revisionIn revision}. */
+    public Map<String, Object> toJson(String revision) {
+        Map<String, Object> json = toJson();
+        json.put("revision", revision);
+        return json;
+    }
+
+    /**
+     * Extracts the revision: eight hexadecimal digits that identify the lock's spec. A sidecar {@linkplain
+     * ConditionMessage#withRevision reports} it once it has applied the file. Files up to format 7 have none.
+     */
+    public static Optional<String> revisionIn(Map<?, ?> fields) {
+        return new JsonMap(fields).optionalString("revision").filter(text -> text.matches(REVISION_REGEX));
     }
 
     /**

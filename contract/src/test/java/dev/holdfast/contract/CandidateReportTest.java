@@ -32,7 +32,9 @@ class CandidateReportTest {
                 CandidateReport.lacksEarlierLock().watching(holder),
                 CandidateReport.notAsking(name),
                 CandidateReport.askingTooSeldom(Duration.ofSeconds(10)),
-                CandidateReport.otherShardCount(name, 16, 32));
+                CandidateReport.otherShardCount(name, 16, 32),
+                CandidateReport.onDemand(),
+                CandidateReport.keyStuck(holder));
     }
 
     private static Optional<Cause> cause(@Nullable String reason, @Nullable String message) {

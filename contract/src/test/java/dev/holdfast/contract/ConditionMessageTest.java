@@ -190,6 +190,57 @@ class ConditionMessageTest {
     }
 
     @Test
+    void revisionIsReadBackAndHidesNothing() {
+        int omitted = 0;
+        for (int i = 0; i < ROUNDS; i++) {
+            Optional<String> revision = Optional.of("%08x".formatted(random.nextInt()));
+            Set<Flag> flags = anyOf(Flag.SUPERVISED, Flag.SHORT_OF_CPU, Flag.ASKING, Flag.HAND_OVER_TIMEOUT);
+            CandidateReport report = anyReport();
+            ConditionMessage plain = random.nextBoolean()
+                    ? ConditionMessage.of(name(), new HoldReport((1L << 52) - 1, random.nextInt(50)), flags)
+                    : ConditionMessage.of(report, flags).readyFor(anyNextShards());
+
+            ConditionMessage read =
+                    ConditionMessage.parse(plain.withRevision(revision).text());
+
+            boolean fits = plain.text().length() + "settings 0123abcd, ".length() <= ConditionMessage.LONGEST;
+            omitted += fits ? 0 : 1;
+            assertThat(read.revision()).isEqualTo(revision.filter(_ -> fits));
+            assertThat(read)
+                    .returns(plain.flags(), ConditionMessage::flags)
+                    .returns(plain.nextShards(), ConditionMessage::nextShards)
+                    .returns(plain.hold(), ConditionMessage::hold)
+                    .returns(plain.stuckKeyHolder(), ConditionMessage::stuckKeyHolder)
+                    .returns(plain.cause(report.reason()), it -> it.cause(report.reason()));
+            assertThat(plain.withRevision(Optional.empty())).isEqualTo(plain);
+        }
+        assertThat(omitted).isBetween(1, ROUNDS / 2);
+    }
+
+    @Test
+    void standbyWithARevisionStillFollowsItsHolder() {
+        ConditionMessage message = ConditionMessage.of(CandidateReport.campaigning(Optional.of("web-1")), Set.of())
+                .withRevision(Optional.of("0123abcd"));
+
+        assertThat(message.text()).isEqualTo("settings 0123abcd, follows pod web-1");
+        assertThat(message.follows("web-1")).isTrue();
+    }
+
+    @Test
+    void holderOfAStuckKeyIsReadBack() {
+        for (int i = 0; i < ROUNDS; i++) {
+            Optional<String> holder = Optional.of(name()).filter(_ -> random.nextBoolean());
+            String text = ConditionMessage.of(CandidateReport.keyStuck(holder), Set.of())
+                    .withRevision(Optional.of("0123abcd"))
+                    .text();
+
+            assertThat(text).hasSizeLessThanOrEqualTo(ConditionMessage.LONGEST);
+            assertThat(ConditionMessage.parse(text).stuckKeyHolder()).isEqualTo(holder);
+            assertThat(ConditionMessage.parse(text).revision()).contains("0123abcd");
+        }
+    }
+
+    @Test
     void flagOfALaterVersionHidesNothing() {
         assertThat(ConditionMessage.parse("without a worker, with a new flag, holds orders with fencing token 7"))
                 .matches(message -> message.has(Flag.WITHOUT_WORKER))

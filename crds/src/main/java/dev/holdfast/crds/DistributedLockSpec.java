@@ -91,7 +91,7 @@ public record DistributedLockSpec(
         @JsonPropertyDescription(
                 "How many pods may hold the lock at once. In mode Mutex, how many callers may hold each key at once."
                         + " Each holder has a slot with its own lease and fencing tokens. If you lower the number, the"
-                        + " surplus holders hand over within a minute or two.")
+                        + " surplus holders hand over when the change has reached their sidecars, which the condition SettingsApplied shows.")
         @Default("1")
         @Min(1)
         @Max(MOST_HOLDERS)

@@ -13,8 +13,9 @@ import org.jspecify.annotations.Nullable;
 /** The observed state of a lock. It changes with the holders, candidates, spec or conditions, never on renewals. */
 @JsonInclude(JsonInclude.Include.NON_NULL)
 public record DistributedLockStatus(
-        @JsonPropertyDescription("Every lock has the conditions Ready, NodeSetReady and Held. Degraded appears while a"
-                + " holder does not work or gets no traffic, pods lack the readiness gate, or the Redis nodes"
+        @JsonPropertyDescription("Every lock has the conditions Ready, NodeSetReady, Held and SettingsApplied. Held is"
+                + " Unknown in mode Mutex. Degraded appears while a"
+                + " holder does not work or gets no traffic, a key is stuck, pods lack the readiness gate, or the Redis nodes"
                 + " contradict what a pod reports. Suspended appears"
                 + " with spec.suspend, and Preferred with spec.prefer. StandbyReady appears if clusters share"
                 + " the lock. HandedOver appears with the annotation holdfast.dev/hand-over.")

@@ -154,7 +154,8 @@ class LeaderElectionE2eTest {
                 .filteredOn(pod -> "True".equals(Payments.condition(pod, Payments.CONDITION)))
                 .singleElement()
                 .satisfies(pod -> assertThat(Payments.conditionMessage(pod))
-                        .isEqualTo("format 8, holds payments with fencing token " + holder.token()));
+                        .matches(
+                                "settings [0-9a-f]{8}, format 8, holds payments with fencing token " + holder.token()));
     }
 
     @Test

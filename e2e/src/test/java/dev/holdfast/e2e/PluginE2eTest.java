@@ -8,6 +8,9 @@ import dev.holdfast.e2e.Leaders.Leader;
 import dev.holdfast.kit.CommandResult;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.MethodOrderer.OrderAnnotation;
@@ -32,6 +35,8 @@ class PluginE2eTest {
     private static final String MISSING = "holdfast-e2e/MISSING";
 
     private static final String FAULT = "the image " + MISSING + " cannot be pulled";
+
+    private static final String STUCK_KEY = "ann+shop@example.com";
 
     private final Kube kube;
     private final Kube neighbours;
@@ -201,5 +206,85 @@ class PluginE2eTest {
         plugin.assertPauseStopsTheWork(workers);
 
         assertThat(plugin.run("history", "payments").orThrow()).containsPattern(token + " +Suspended");
+    }
+
+    @Test
+    @Order(6)
+    void viewerSeesThatAKeyIsStuckAndEditorFreesIt() {
+        String holder = workers.holder().pod();
+        String waiter = kube.client().pods().inNamespace(kube.namespace()).list().getItems().stream()
+                .map(pod -> pod.getMetadata().getName())
+                .filter(name -> name.startsWith("payments-") && !name.equals(holder))
+                .findAny()
+                .orElseThrow();
+        String token =
+                acquire(holder, "\"autoRenew\":true").required("fencingToken").asText();
+        CompletableFuture<JsonNode> waiting = CompletableFuture.supplyAsync(() -> acquireWithRetries(waiter));
+
+        await("the status reports the key")
+                .atMost(Duration.ofMinutes(2))
+                .pollInterval(Duration.ofSeconds(3))
+                .untilAsserted(
+                        () -> assertThat(plugin.run("status", "orders", viewer).orThrow())
+                                .contains("on a key, held by " + holder, "for a key that pod " + holder + " holds")
+                                .doesNotContain(STUCK_KEY));
+        assertThat(plugin.run("keys", "orders", editor).orThrow()).containsPattern(token + " +\\d, blocked for");
+        assertRefused(plugin.run("revoke", "orders", STUCK_KEY, viewer), "create on pods/portforward");
+        assertRefused(plugin.run("revoke", "orders", STUCK_KEY, "--token=1", editor), "nothing was revoked");
+        assertThat(waiting).isNotDone();
+
+        assertThat(plugin.run("revoke", "orders", STUCK_KEY, editor).orThrow())
+                .contains("Revoked token " + token, "The lease has ended");
+
+        assertThat(waiting.orTimeout(1, TimeUnit.MINUTES)
+                        .join()
+                        .required("fencingToken")
+                        .asLong())
+                .isGreaterThan(Long.parseLong(token));
+        awaitOrdersFine(Duration.ofSeconds(30));
+    }
+
+    /** A kubelet that is not prompted delivers the lock's file only about once a minute. */
+    @Test
+    @Order(7)
+    void changedSettingReachesAllSidecarsAndTheStatusSaysSo() {
+        kube.apply("""
+                apiVersion: holdfast.dev/v1alpha1
+                kind: DistributedLock
+                metadata: {name: orders}
+                spec: {mode: Mutex, holders: 2}
+                """);
+
+        await("the sidecars have been prompted")
+                .atMost(Duration.ofSeconds(30))
+                .until(() -> workers.pod(workers.holder())
+                        .getMetadata()
+                        .getAnnotations()
+                        .containsKey("nudge.holdfast.dev/orders"));
+        awaitOrdersFine(Duration.ofMinutes(2));
+
+        assertThat(plugin.run("key", "orders", "free", editor).orThrow()).contains("Slots in use: 0 of 2");
+    }
+
+    private void awaitOrdersFine(Duration timeout) {
+        await("the lock orders is fine")
+                .atMost(timeout)
+                .pollInterval(Duration.ofSeconds(1))
+                .untilAsserted(
+                        () -> assertThat(plugin.run("status", viewer).orThrow()).containsPattern("ok +orders"));
+    }
+
+    private JsonNode acquireWithRetries(String pod) {
+        return Stream.generate(() -> acquire(pod, "\"wait\":\"5s\""))
+                .limit(60)
+                .filter(response -> response.has("leaseId"))
+                .findFirst()
+                .orElseThrow();
+    }
+
+    private JsonNode acquire(String pod, String options) {
+        String body = "{\"keys\":[\"" + STUCK_KEY + "\"]," + options + "}";
+        return Kube.json(
+                kube.exec(pod, "app", "curl", "-sS", "-d", body, "http://127.0.0.1:4040/v1/locks/orders/acquire"));
     }
 }

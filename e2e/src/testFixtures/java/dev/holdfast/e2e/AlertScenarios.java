@@ -38,6 +38,7 @@ final class AlertScenarios {
                 slowRedis(),
                 scaledToZeroAfterLostLease(),
                 forgottenKeys(),
+                stuckKey(),
                 applicationThatNeverPolls(),
                 applicationThatPollsRarely(),
                 lostRedisServer(),
@@ -216,6 +217,16 @@ final class AlertScenarios {
                             .formatted(Images.app(), IDLE_SCRIPT);
                     it.applyApp("app", "orphaned,limited", script, second);
                 });
+    }
+
+    /** The application never releases a key, and its later calls for that key time out. */
+    private static AlertScenario stuckKey() {
+        return AlertScenario.of("stuck-key", "HoldfastKeyStuck").given(it -> {
+            it.applyLock("stuck", "mode: Mutex");
+            it.applyApp("app", "stuck", """
+                    while sleep 1; do curl -s $LOCKS/stuck/acquire -d '{"keys":["one"],"autoRenew":true,"wait":"5s"}'; done
+                    """);
+        });
     }
 
     private static AlertScenario applicationThatNeverPolls() {

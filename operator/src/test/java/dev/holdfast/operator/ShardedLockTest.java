@@ -107,22 +107,6 @@ class ShardedLockTest {
         assertThat(namespace.lockCondition(LOCK, "Degraded").getMessage()).contains("to stop: slow;");
     }
 
-    @Test
-    void statusNamesTheSidecarsThatIgnoreShardHandOverTimeout() {
-        namespace.createLock(LOCK, "{mode: Shards, shards: 4, leaseDuration: 1s, shardHandOverTimeout: 5m}");
-        pods.create("released", "10.1.1.1", LOCK);
-        pods.create("current", "10.1.1.2", LOCK);
-        pods.report("current", LOCK, "Campaigning", "with handOverTimeout, takes part, and has none of 4 shards");
-        pods.reportShards("released", LOCK, 4, 100, 0, 1, 2, 3);
-
-        namespace.awaitLock(LOCK, "HandOverTimeoutApplied", "SidecarsIgnoreIt");
-        assertThat(namespace.lockCondition(LOCK, "HandOverTimeoutApplied").getMessage())
-                .contains("ignore shardHandOverTimeout: released;");
-
-        pods.delete("released");
-        namespace.awaitLock(LOCK, "HandOverTimeoutApplied", "Applied");
-    }
-
     /** The annotation, the holders and the history pass the API server's limits and the operator's cache whole. */
     @Test
     void theLargestLockKeepsAllItsTurns() {

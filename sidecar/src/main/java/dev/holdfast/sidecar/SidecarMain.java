@@ -1,5 +1,7 @@
 package dev.holdfast.sidecar;
 
+import static java.util.stream.Collectors.toMap;
+
 import dev.holdfast.contract.PodContract;
 import dev.holdfast.contract.ResignRequest;
 import dev.holdfast.contract.SidecarVariables;
@@ -144,8 +146,10 @@ public final class SidecarMain {
                 locks.leaderElections(),
                 locks::setPriorityFromContainerState,
                 podConditions.flatMap(_ -> savedState.restartRequestMarkerFile()));
+        watchForStuckKeys();
+        config.locks().forEach(this::confirmSettings);
         this.configWatch =
-                new ConfigWatch(config, locks::applyConfigChange, this::onHandOverRequest, locks::onLabelsChanged);
+                new ConfigWatch(config, this::onLockConfigChanged, this::onHandOverRequest, locks::onLabelsChanged);
     }
 
     public static void main(String[] arguments) throws InterruptedException {
@@ -286,6 +290,16 @@ public final class SidecarMain {
         return new Mutex(engineFor(lock.nodeSet()), lock.lock(), keyLeaseRegistry, lock.maxKeyLeaseDuration());
     }
 
+    private void watchForStuckKeys() {
+        Map<String, StuckKeyWatch> watches = locks.ofType(ServedMutex.class)
+                .collect(toMap(ServedMutex::name, lock -> new StuckKeyWatch(lock.mutex()::waitingKeys)));
+        metrics.registerBlockedKeysGauge(
+                List.copyOf(watches.keySet()),
+                lock -> Objects.requireNonNull(watches.get(lock)).longestBlockedTime());
+        podConditions.ifPresent(maintained -> watches.forEach(
+                (lock, watch) -> watch.start(environment, report -> maintained.reportMutex(lock, report))));
+    }
+
     private Redlock engineFor(NodeSet set) {
         return enginesByNodeSetUid.computeIfAbsent(set.uid(), _ -> {
             RedlockObserver observer = new FullRedisLogger(
@@ -386,6 +400,16 @@ public final class SidecarMain {
         return StopOnLossGuard.fromEnvironment(System.getenv(), locks.leaderElections())
                 .map(server::withStopOnLossGuard)
                 .orElse(server);
+    }
+
+    private void onLockConfigChanged(LockConfig before, LockConfig updated) {
+        locks.applyConfigChange(before, updated);
+        confirmSettings(updated);
+    }
+
+    private void confirmSettings(LockConfig lock) {
+        podConditions.ifPresent(
+                maintained -> maintained.confirmSettings(lock.lock().name(), lock.revision()));
     }
 
     private void onHandOverRequest(String lock, ResignRequest request) {

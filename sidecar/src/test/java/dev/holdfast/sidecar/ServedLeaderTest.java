@@ -61,7 +61,8 @@ class ServedLeaderTest {
                 0,
                 LEASE,
                 Optional.empty(),
-                handOverTimeout);
+                handOverTimeout,
+                Optional.empty());
     }
 
     private ServedLeader start(Start start) {

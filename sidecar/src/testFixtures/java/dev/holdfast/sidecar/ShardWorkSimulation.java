@@ -76,7 +76,8 @@ final class ShardWorkSimulation {
                 nextShards,
                 LOCK.leaseDuration(),
                 Optional.empty(),
-                handOverTimeout);
+                handOverTimeout,
+                Optional.empty());
     }
 
     /** Starts pods with the names {@code pod-0}, {@code pod-1} and so on. */

@@ -1174,6 +1174,19 @@ spec:
           labels:
             severity: warning
             team: platform
+        - alert: HoldfastKeyStuck
+          annotations:
+            description: Calls for a key of lock {{ $labels.lock }} in namespace {{ $labels.namespace
+              }} have been waiting or timing out for {{ $value | humanizeDuration }}, and
+              the key has had no new holder. kubectl holdfast keys names the key and its holder.
+              If that work hangs, end its database transaction, and run kubectl holdfast revoke.
+            runbook_url: https://wiki.example/holdfast/alerts#holdfastkeystuck
+            summary: A key of lock {{ $labels.namespace }}/{{ $labels.lock }} is stuck
+          expr: max by (namespace, lock) (holdfast_key_blocked_seconds) >= 60
+          for: 1m
+          labels:
+            severity: warning
+            team: platform
     - name: holdfast-nodes
       rules:
         - alert: HoldfastNoQuorum

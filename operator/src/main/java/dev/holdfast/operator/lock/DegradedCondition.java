@@ -1,5 +1,6 @@
 package dev.holdfast.operator.lock;
 
+import dev.holdfast.contract.CandidateReport.Cause;
 import dev.holdfast.contract.ConditionMessage.Flag;
 import dev.holdfast.contract.PodContract;
 import dev.holdfast.contract.Start;
@@ -32,6 +33,7 @@ import java.util.stream.Stream;
  *   <li>The lock has an {@link Outage}.
  *   <li>A hand-over has waited for a holder's work for over a minute.
  *   <li>Pods lack the readiness gate.
+ *   <li>Calls have waited for one lease of a key for over a minute.
  * </ul>
  *
  * @param affectedPods the value of {@code status.degradedPods}
@@ -63,7 +65,34 @@ record DegradedCondition(String reason, String message, List<String> affectedPod
                 .or(() -> detectHolderWithoutLiveWorker(pods))
                 .or(() -> outage.map(Outage::condition))
                 .or(() -> detectDelayedHandOver(pods))
-                .or(() -> detectMissingReadinessGate(spec, pods));
+                .or(() -> detectMissingReadinessGate(spec, pods))
+                .or(() -> detectStuckKey(spec, pods));
+    }
+
+    /**
+     * Reports the holders of the keys that pods report as stuck. It does not name those waiting pods, because then each
+     * of their reports would cost a write of the status.
+     */
+    private static Optional<DegradedCondition> detectStuckKey(DistributedLockSpec spec, LockHolders pods) {
+        List<Pod> waiting = pods.podsReportedByRunningSidecar()
+                .filter(pod -> !LockHolders.isOnLostKubernetesNode(pod))
+                .filter(pod -> LockHolders.notHeldCause(pods.lockName(), pod).equals(Optional.of(Cause.KEY_STUCK)))
+                .toList();
+        if (waiting.isEmpty()) {
+            return Optional.empty();
+        }
+        List<String> holders = waiting.stream()
+                .flatMap(pod -> LockHolders.conditionMessage(pods.lockName(), pod).stuckKeyHolder().stream())
+                .distinct()
+                .sorted()
+                .toList();
+        return Optional.of(new DegradedCondition(
+                "KeyStuck",
+                "calls have been waiting or timing out for over a minute on a key"
+                        + (spec.holders() > 1 ? " with all " + spec.holders() + " slots in use" : "")
+                        + (holders.isEmpty() ? "" : ", held by " + ShardStatus.joinAbbreviated(holders))
+                        + "; kubectl holdfast keys names the key",
+                holders));
     }
 
     /** Computes the condition of a lock with shards. */

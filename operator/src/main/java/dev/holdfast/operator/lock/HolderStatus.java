@@ -3,6 +3,7 @@ package dev.holdfast.operator.lock;
 import static java.util.stream.Collectors.joining;
 
 import dev.holdfast.crds.DistributedLock;
+import dev.holdfast.crds.DistributedLockSpec.Mode;
 import dev.holdfast.crds.DistributedLockStatus.Holder;
 import dev.holdfast.operator.api.Conditions;
 import dev.holdfast.operator.api.EventRecorder;
@@ -56,6 +57,8 @@ record HolderStatus(
                 crossClusterStatus.remoteHolder().flatMap(CrossClusterStatus::withClusterQualifiedName);
         if (elsewhere.isPresent()) {
             conditions.set("Held", false, "HeldInAnotherCluster", describeHolder(elsewhere.get()));
+        } else if (pods.leases().isEmpty() && lock.getSpec().mode() == Mode.Mutex) {
+            conditions.setUnknown("Held", "HeldPerKey", describeKeys());
         } else if (pods.leases().isEmpty()) {
             conditions.set("Held", false, "NotHeld", whyNotHeld());
         } else {
@@ -68,9 +71,6 @@ record HolderStatus(
         }
         preferredCondition.ifPresent(it -> it.addTo(conditions));
         degraded.ifPresent(it -> it.addTo(conditions));
-        if (lock.getSpec().handOverTimeout() != null) {
-            HandOverTimeoutAppliedCondition.addTo(conditions, pods, "handOverTimeout");
-        }
     }
 
     @Override
@@ -96,6 +96,12 @@ record HolderStatus(
     private static String describeHolder(Holder holder) {
         return holder.pod() + " holds " + (holder.slot() == null ? "" : "slot " + holder.slot() + ' ')
                 + "with fencing token " + holder.fencingToken();
+    }
+
+    private String describeKeys() {
+        return pods.candidateCount() == 0
+                ? "no pod of this cluster uses the lock; " + pods.noCandidatesAdvice()
+                : "keys are held individually, and kubectl holdfast keys lists their holders";
     }
 
     private String whyNotHeld() {

@@ -58,11 +58,13 @@ final class LockResources {
     private final DistributedLockSpec spec;
     private final String lockName;
     private final String namespace;
+    private final String revision;
 
     LockResources(DistributedLock lock) {
         this.spec = lock.getSpec();
         this.lockName = lock.getMetadata().getName();
         this.namespace = lock.getMetadata().getNamespace();
+        this.revision = SettingsAppliedCondition.revisionOf(lock);
     }
 
     /** The Secret with the configuration of the lock's sidecars. */
@@ -90,7 +92,7 @@ final class LockResources {
                         LockFile.name(lockName),
                         SecretStore.encodeBase64(Json.serializePretty(
                                 (isPausedElsewhere || lockLayout.resize().requiresPause() ? file.suspended() : file)
-                                        .toJson())))
+                                        .toJson(revision))))
                 .build();
     }
 

@@ -139,6 +139,7 @@ final class LockStatusWriter {
         Conditions conditions = new Conditions(before.conditions(), generation, wallClock);
         setReadyConditions.accept(conditions);
         modeStatus.setHolderConditions(conditions);
+        SettingsAppliedCondition.addTo(conditions, lock, pods);
         crossClusterStatus.addTo(conditions);
         Optional<SuspendedCondition> suspended = modeStatus.pauseStatus().condition();
         suspended.ifPresent(it -> conditions.set(SuspendedCondition.TYPE, it.isConfirmed(), it.reason(), it.message()));

@@ -86,9 +86,6 @@ record ShardStatus(DistributedLock lock, LockHolders pods, LockLayout layout, Pa
     public void setHolderConditions(Conditions conditions) {
         setHeldCondition(conditions);
         degraded().ifPresent(it -> it.addTo(conditions));
-        if (lock.getSpec().shardHandOverTimeout() != null) {
-            HandOverTimeoutAppliedCondition.addTo(conditions, pods, "shardHandOverTimeout");
-        }
     }
 
     private void setHeldCondition(Conditions conditions) {

@@ -1,5 +1,7 @@
 package dev.holdfast.operator.lock;
 
+import static java.util.stream.Collectors.toSet;
+
 import dev.holdfast.contract.ConditionReasons;
 import dev.holdfast.contract.PodContract;
 import dev.holdfast.crds.DistributedLock;
@@ -12,13 +14,14 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
 import java.util.function.Predicate;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * Makes kubelets refresh the Secret volume of a lock's pods, so that a pause, a resume or a new shard count reaches the
- * sidecars quickly. A kubelet refreshes such a volume only about once a minute, but immediately when an annotation of
+ * Makes kubelets refresh the Secret volume of a lock's pods, so that a changed setting, a pause, a resume or a new
+ * shard count reaches the sidecars quickly. A kubelet refreshes such a volume only about once a minute, but immediately when an annotation of
  * the pod changes.
  *
  * <p>The kubelet may not have the new Secret yet, so the operator makes several attempts. Their number is limited,
@@ -46,8 +49,8 @@ record VolumeRefresher(PodPatches patches, Clock wallClock) {
     private static final Pattern ANNOTATION_FORMAT = Pattern.compile("(\\d{1,18}) (\\d) (\\d{1,12})");
 
     /**
-     * Triggers a refresh in the pods that have not yet seen the lock's pause or resume. Call it after the Secret is
-     * written.
+     * Triggers a refresh in the pods that have not yet seen the lock's settings, pause or resume. Call it after the
+     * Secret is written.
      *
      * @return the delay until the next call; empty if no attempt is left
      */
@@ -56,12 +59,13 @@ record VolumeRefresher(PodPatches patches, Clock wallClock) {
         // Refresh attempts are counted per metadata.generation of the lock, which a pause or resume changes. A pause in
         // another cluster does not change the generation, so its attempts are counted under 0.
         long generation = isPausedElsewhere ? 0 : lock.getMetadata().getGeneration();
-        return triggerRefresh(pods, pod -> isPaused ? pods.isCampaigning(pod) : pods.isSuspended(pod), generation);
+        return triggerRefresh(
+                lock, pods, pod -> isPaused ? pods.isCampaigning(pod) : pods.isSuspended(pod), generation);
     }
 
     /**
-     * Triggers a refresh in the pods of a lock with shards that have not yet seen a pause, a resume, or the current
-     * step of a resize. Each step has its own attempts.
+     * Triggers a refresh in the pods of a lock with shards that have not yet seen its settings, a pause, a resume, or
+     * the current step of a resize. Each step has its own attempts.
      */
     Optional<Duration> triggerRefresh(DistributedLock lock, LockHolders pods, ShardResize resize) {
         boolean isPaused = lock.getSpec().suspends() || resize.requiresPause();
@@ -76,12 +80,17 @@ record VolumeRefresher(PodPatches patches, Clock wallClock) {
                                                         lock.getSpec().shards(), 0),
                                                 pods.lockName(),
                                                 pod)));
-        return triggerRefresh(pods, isBehind, lock.getMetadata().getGeneration() * 10 + step);
+        return triggerRefresh(lock, pods, isBehind, lock.getMetadata().getGeneration() * 10 + step);
     }
 
-    private Optional<Duration> triggerRefresh(LockHolders pods, Predicate<Pod> isBehind, long generation) {
+    private Optional<Duration> triggerRefresh(
+            DistributedLock lock, LockHolders pods, Predicate<Pod> isBehind, long generation) {
+        Set<String> withEarlierSettings = SettingsAppliedCondition.podsWithEarlierSettings(lock, pods).stream()
+                .map(Routing::podName)
+                .collect(toSet());
         List<Pod> behind = pods.livePods().stream()
-                .filter(isBehind.or(pod -> maySidecarBePausedWithoutReportingIt(pods, pod)))
+                .filter(isBehind.or(pod -> withEarlierSettings.contains(Routing.podName(pod)))
+                        .or(pod -> maySidecarBePausedWithoutReportingIt(pods, pod)))
                 .sorted(Comparator.comparing(pod -> pod.getMetadata().getName()))
                 .limit(MAX_PODS_PER_REFRESH_BATCH)
                 .toList();

@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.DistributedLockSpec;
 import dev.holdfast.crds.DistributedLockStatus.Holder;
-import dev.holdfast.operator.api.Conditions;
 import dev.holdfast.operator.lock.clusters.CrossClusterStatus;
 import dev.holdfast.operator.lock.pods.LockHolders;
 import io.fabric8.kubernetes.api.model.ContainerStatus;
@@ -13,7 +12,6 @@ import io.fabric8.kubernetes.api.model.Pod;
 import io.fabric8.kubernetes.api.model.PodCondition;
 import io.fabric8.kubernetes.api.model.PodReadinessGate;
 import io.fabric8.kubernetes.client.utils.Serialization;
-import java.time.Clock;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
@@ -97,20 +95,6 @@ class OutageTest {
                 .isEmpty();
         assertThat(DegradedCondition.of(spec("gate"), pods("holds gated"), Optional.empty()))
                 .isEmpty();
-    }
-
-    @ParameterizedTest
-    @CsvSource(delimiter = '|', textBlock = """
-            holds, applies, waits            | False | handOverTimeout: pay-0, pay-2;
-            holds applies, applies           | True  | applies
-            """)
-    void theSidecarsThatIgnoreHandOverTimeoutAreNamed(String pods, String status, String words) {
-        Conditions conditions = new Conditions(List.of(), 1, Clock.systemUTC());
-
-        HandOverTimeoutAppliedCondition.addTo(conditions, pods(pods), "handOverTimeout");
-
-        assertThat(conditions.list().getFirst().getStatus()).isEqualTo(status);
-        assertThat(conditions.list().getFirst().getMessage()).contains(words);
     }
 
     @Test
@@ -224,7 +208,6 @@ class OutageTest {
                 case "idle" -> report.setMessage("never asked, ");
                 case "asking", "failing" -> report.setMessage(trait + ", ");
                 case "supervised" -> report.setMessage("with holdfast-run, ");
-                case "applies" -> report.setMessage("with handOverTimeout, ");
                 case "unhealthy" -> report.setMessage("unhealthy: ");
                 case "earlierLock" -> report.setMessage("earlier-lock: ");
                 default -> throw new IllegalArgumentException(trait);

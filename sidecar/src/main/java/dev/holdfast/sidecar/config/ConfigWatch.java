@@ -23,7 +23,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Polls the mounted configuration files every two seconds on its own thread, and rereads those that have changed. The
- * kubelet updates the lock files within a minute, and the pod's labels and {@code resign.holdfast.dev/<lock>}
+ * kubelet updates the lock files within a minute (sooner if the operator prompts it), and the pod's labels and {@code resign.holdfast.dev/<lock>}
  * annotations within about a second. If a new configuration is invalid, the watch logs that once and keeps the old one.
  */
 public final class ConfigWatch implements AutoCloseable {

@@ -32,6 +32,7 @@ import java.util.Optional;
  * @param idleUntil the event that ends a new pod's low "idle" priority: its first request for the lock, or its first
  *     readiness. Empty if that priority is not used
  * @param handOverTimeout how long a hand-over waits for a worker; empty for the default
+ * @param revision identifies these settings to the operator; see {@link LockFile#revisionIn}
  */
 public record LockConfig(
         LockMode mode,
@@ -44,7 +45,8 @@ public record LockConfig(
         int pendingShardCount,
         Duration maxKeyLeaseDuration,
         Optional<LockFile.IdleUntil> idleUntil,
-        Optional<Duration> handOverTimeout) {
+        Optional<Duration> handOverTimeout,
+        Optional<String> revision) {
 
     /** The clusters that share the lock; empty if only this one uses it. */
     public Optional<Sharing> multiClusterSharing() {
@@ -94,13 +96,15 @@ public record LockConfig(
                         pendingShardCount,
                         maxKeyLeaseDuration,
                         idleUntil,
-                        handOverTimeout));
+                        handOverTimeout,
+                        revision));
     }
 
     /** Parses a lock file. The Redis credentials are read from {@code directory} later, for each connection. */
     static LockConfig read(Path directory, Path file) {
         try {
-            return of(directory, LockFile.ofJson(new JsonObject(Files.readString(file)).getMap()));
+            Map<String, Object> json = new JsonObject(Files.readString(file)).getMap();
+            return of(directory, LockFile.ofJson(json), LockFile.revisionIn(json));
         } catch (IOException e) {
             throw new IllegalArgumentException(file + " cannot be read: " + e, e);
         } catch (DecodeException | IllegalArgumentException e) {
@@ -108,7 +112,7 @@ public record LockConfig(
         }
     }
 
-    static LockConfig of(Path directory, LockFile file) {
+    static LockConfig of(Path directory, LockFile file, Optional<String> revision) {
         Lock lock = new Lock(file.lock(), file.leaseDuration(), file.lockDelay(), file.maxHold(), file.holders(), true);
         return new LockConfig(
                 file.mode(),
@@ -121,7 +125,8 @@ public record LockConfig(
                 file.nextShards(),
                 file.longestKeyLease(),
                 file.idleUntil(),
-                file.handOverTimeout());
+                file.handOverTimeout(),
+                revision);
     }
 
     private static NodeSet nodeSet(Path directory, LockFile.Nodes nodes) {

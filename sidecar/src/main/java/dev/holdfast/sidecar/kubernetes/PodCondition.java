@@ -170,6 +170,12 @@ record PodCondition(
         return shards == null ? stopping(lock) : stopping(lock).withEmptyShardReport(shards.of());
     }
 
+    /** Returns a copy whose message confirms this revision of the lock's settings. */
+    PodCondition withRevision(Optional<String> revision) {
+        String text = ConditionMessage.parse(message).withRevision(revision).text();
+        return new PodCondition(lock, held, reason, text, fencingToken, slot, shards);
+    }
+
     private PodCondition withEmptyShardReport(int shardCount) {
         return new PodCondition(lock, false, reason, message, 0, 0, new ShardReport(shardCount, List.of()));
     }

@@ -1,5 +1,6 @@
 package dev.holdfast.sidecar.kubernetes;
 
+import dev.holdfast.contract.CandidateReport;
 import dev.holdfast.contract.ConditionMessage.Flag;
 import dev.holdfast.contract.PodContract;
 import dev.holdfast.redlock.Environment;
@@ -22,6 +23,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
@@ -34,7 +36,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Keeps one condition of this pod up to date for each of its Leader and Shards locks. Thread-safe, and never blocks.
+ * Keeps one condition of this pod up to date for each of its locks. Thread-safe, and never blocks.
  *
  * <p>{@link #sendOrSchedulePatch} sends a patch if one is due, and otherwise sets a timer. Every change, response and timer calls it
  * again. At most one request is in flight, and it carries the state at the time of sending. Each response contains the
@@ -105,6 +107,7 @@ public final class PodConditions implements OwnPod {
     private final Map<String, PodCondition> desiredConditionsByLock = new TreeMap<>();
     private final Map<String, Instant> lastTransitionTimesByLock = new HashMap<>();
     private final Map<String, Integer> nextShardCountConfirmedByPodPerLock = new HashMap<>();
+    private final Map<String, Optional<String>> revisionsByLock = new HashMap<>();
 
     /** The conditions that the API server is known to have stored, by lock name. */
     private final Map<String, PodCondition> appliedConditionsByLock = new HashMap<>();
@@ -188,6 +191,19 @@ public final class PodConditions implements OwnPod {
         }));
         shards.forEachElection(
                 (election, _) -> HandOverFlags.observe(election, environment, () -> onLockChanged(shards.lock())));
+    }
+
+    /** Sets the condition of a Mutex lock. It is never true, because the pod holds keys and not the lock. */
+    public synchronized void reportMutex(String lock, CandidateReport report) {
+        PodCondition condition = PodCondition.of(lock, report, Set.of());
+        maintainCondition(lock, () -> condition);
+        onLockChanged(lock);
+    }
+
+    /** Reports to the operator that this revision of a lock's settings is in effect. The lock must have a condition. */
+    public synchronized void confirmSettings(String lock, Optional<String> revision) {
+        revisionsByLock.put(lock, revision);
+        onLockChanged(lock);
     }
 
     private Set<Flag> flagsOf(Election election, Set<Flag> priorityFlags) {
@@ -371,7 +387,9 @@ public final class PodConditions implements OwnPod {
 
     private void refreshDesiredCondition(String lock) {
         Supplier<PodCondition> source = Objects.requireNonNull(conditionSuppliersByLock.get(lock));
-        PodCondition current = isStopping ? source.get().forShutdown() : source.get();
+        PodCondition current = isStopping
+                ? source.get().forShutdown()
+                : source.get().withRevision(revisionsByLock.getOrDefault(lock, Optional.empty()));
         PodCondition before = desiredConditionsByLock.put(lock, current);
         if (before == null || before.held() != current.held()) {
             lastTransitionTimesByLock.put(lock, wallClock.instant());

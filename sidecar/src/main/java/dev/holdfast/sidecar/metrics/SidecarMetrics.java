@@ -7,11 +7,13 @@ import dev.holdfast.redlock.election.Election;
 import dev.holdfast.redlock.election.Shards;
 import dev.holdfast.sidecar.mutex.KeyLease;
 import dev.holdfast.sidecar.mutex.KeyLease.EndReason;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.DoubleSupplier;
+import java.util.function.Function;
 import java.util.function.LongSupplier;
 import java.util.function.ToLongFunction;
 
@@ -157,6 +159,16 @@ public final class SidecarMetrics {
                 "holdfast_orphaned_keys",
                 "Keys with autoRenew that were not used since a container of this pod restarted",
                 callback -> locks.forEach(lock -> callback.call((double) count.applyAsLong(lock), lock)),
+                "lock");
+    }
+
+    /** Registers a gauge that shows, for each of these Mutex locks, the longest time for which a key has been blocked. */
+    public void registerBlockedKeysGauge(List<String> locks, Function<String, Duration> longest) {
+        registry.gauge(
+                "holdfast_key_blocked_seconds",
+                "The longest time for which calls have waited or timed out without their key getting a new holder",
+                callback ->
+                        locks.forEach(lock -> callback.call(longest.apply(lock).toMillis() / 1e3, lock)),
                 "lock");
     }
 

@@ -45,7 +45,9 @@ class ConfigWatchTest {
             assertThat(labels.remove()).hasValue(Map.of("size", "small"));
             write("jobs", "\"mode\":\"Shards\",\"shards\":16,\"leaseDuration\":\"20s\"");
             write("payments", "\"mode\":\"Leader\",\"leaseDuration\":\"10s\",\"prefer\":[{\"size\":\"large\"}]");
-            write("reports", "\"mode\":\"Leader\",\"leaseDuration\":\"10s\",\"handOverTimeout\":\"5m\"");
+            write(
+                    "reports",
+                    "\"mode\":\"Leader\",\"leaseDuration\":\"10s\",\"handOverTimeout\":\"5m\",\"revision\":\"0123abcd\"");
             Files.writeString(directory.resolve("labels"), "size=\"large\"\nzone=\"a\"");
             watch.start();
 
@@ -56,6 +58,9 @@ class ConfigWatchTest {
                     .containsExactly(List.of(), List.of(Map.of("size", "large")), List.of());
             assertThat(changes).extracting(LockConfig::shardCount).containsExactly(16, 0, 0);
             assertThat(List.copyOf(changes).getLast().handOverTimeout()).hasValue(Duration.ofMinutes(5));
+            assertThat(changes)
+                    .extracting(LockConfig::revision)
+                    .containsExactly(Optional.empty(), Optional.empty(), Optional.of("0123abcd"));
         }
     }
 }

@@ -74,16 +74,14 @@ class SettingsReachTheSidecarTest {
 
     @Test
     void eachSettingCountsAsAChangeWhileThePodRuns() throws Exception {
-        Path directory = Path.of("/etc/holdfast");
-        LockConfig before = LockConfig.of(directory, ONE);
-        assertThat(LockConfig.of(directory, ONE).hasSameSettingsAs(before)).isTrue();
+        LockConfig before = config(ONE);
+        assertThat(config(ONE).hasSameSettingsAs(before)).isTrue();
 
         Map<String, Record> changed = changes(ONE, OTHER);
         changed.keySet().removeIf(setting -> setting.equals("namespace") || setting.startsWith("nodeSet."));
 
         assertThat(changed).containsKeys("handOverTimeout", "idleUntil");
-        changed.forEach((setting, file) -> assertThat(
-                        LockConfig.of(directory, (LockFile) file).hasSameSettingsAs(before))
+        changed.forEach((setting, file) -> assertThat(config((LockFile) file).hasSameSettingsAs(before))
                 .as(setting)
                 .isFalse());
     }
@@ -91,11 +89,9 @@ class SettingsReachTheSidecarTest {
     @Test
     void eachPartOfSharingChangesTheConfiguration() throws Exception {
         Sharing one = new Sharing("fra", List.of("dub", "fra"));
-        LockConfig config = LockConfig.of(Path.of("/etc/holdfast"), shared(Optional.of(one)));
+        LockConfig config = config(shared(Optional.of(one)));
         assertThat(config.nodeSet().clusters()).containsExactly("fra", "dub");
-        assertThat(LockConfig.of(Path.of("/etc/holdfast"), shared(Optional.empty()))
-                        .multiClusterSharing())
-                .isEmpty();
+        assertThat(config(shared(Optional.empty())).multiClusterSharing()).isEmpty();
 
         Map<String, Record> changed = changes(one, new Sharing("dub", List.of("ams", "dub", "fra")));
         assertThat(changed).containsKeys("cluster", "clusters");
@@ -127,9 +123,13 @@ class SettingsReachTheSidecarTest {
                 Optional.empty());
     }
 
+    private static LockConfig config(LockFile file) {
+        return LockConfig.of(Path.of("/etc/holdfast"), file, Optional.empty());
+    }
+
     /** Without the addresses of lambdas, which always differ. */
     private static String used(LockFile file) {
-        return LockConfig.of(Path.of("/etc/holdfast"), file).toString().replaceAll("@\\p{XDigit}+", "");
+        return config(file).toString().replaceAll("@\\p{XDigit}+", "");
     }
 
     /** For each setting, the first record with only that setting of the second. */

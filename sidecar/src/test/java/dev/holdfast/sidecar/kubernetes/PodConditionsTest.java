@@ -89,6 +89,31 @@ class PodConditionsTest {
     }
 
     @Test
+    void mutexLockCostsOnePatchForEachChangeAndIsNeverTrue() {
+        conditions.reportMutex("payments", CandidateReport.onDemand());
+        conditions.confirmSettings("payments", Optional.of("0000000a"));
+        conditions.start();
+        assertThat(pod.last().reason()).isEqualTo("OnDemand");
+        assertThat(pod.last().message()).isEqualTo("settings 0000000a, format 8, acquires keys on demand");
+        pod.answer(PATCHED);
+
+        conditions.reportMutex("payments", CandidateReport.keyStuck(Optional.of("b")));
+        conditions.confirmSettings("payments", Optional.of("0000000b"));
+        time.advance(PodConditions.PATCH_DELAY_IF_ONLY_MESSAGE_CHANGED.multipliedBy(2));
+        assertThat(pod.last())
+                .returns(false, PodCondition::held)
+                .returns("KeyStuck", PodCondition::reason)
+                .returns(
+                        "settings 0000000b, format 8, its calls have waited over a minute for a key that pod b holds",
+                        PodCondition::message);
+        pod.answer(PATCHED);
+
+        conditions.reportMutex("payments", CandidateReport.keyStuck(Optional.of("b")));
+        time.advance(Duration.ofMinutes(10));
+        assertThat(pod.patches).hasSize(2);
+    }
+
+    @Test
     void standbySendsAnUnchangedConditionWhenItReportsAgain() {
         start();
         JsonObject first = pod.onlyPatch().json().getJsonObject(0);

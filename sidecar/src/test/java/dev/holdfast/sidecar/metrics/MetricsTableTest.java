@@ -50,6 +50,7 @@ class MetricsTableTest {
         metrics.registerPodConditionFailuresCounter(() -> 0);
         metrics.registerCpuStarvationCounter(() -> 0);
         metrics.registerOrphanedKeysGauge(List.of("orders"), _ -> 0);
+        metrics.registerBlockedKeysGauge(List.of("orders"), _ -> Duration.ZERO);
         try (Election election = new Election(redlock, Lock.named("payments", LEASE));
                 Shards shards = new Shards(redlock, Lock.named("outbox", LEASE), 4, "", new SystemEnvironment())) {
             metrics.add(election);

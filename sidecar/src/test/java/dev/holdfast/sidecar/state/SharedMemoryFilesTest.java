@@ -57,6 +57,7 @@ class SharedMemoryFilesTest {
                 0,
                 nodes.maxLease(),
                 Optional.empty(),
+                Optional.empty(),
                 Optional.empty())));
     }
 

@@ -242,6 +242,15 @@ public record LockHolders(
         return (int) livePods.stream().filter(LockHolders::isCandidate).count();
     }
 
+    /** The candidates whose condition for this lock comes from the sidecar that runs now, and not from an earlier one. */
+    public Stream<Pod> podsReportedByRunningSidecar() {
+        return livePods.stream()
+                .filter(LockHolders::isCandidate)
+                .filter(pod -> lockConditionOf(lockName, pod)
+                        .filter(condition -> !hasSidecarExitedSince(condition.getLastTransitionTime(), pod))
+                        .isPresent());
+    }
+
     /** Advice for the user on what to do if the lock has no candidates. */
     public String noCandidatesAdvice() {
         return livePods.stream()
