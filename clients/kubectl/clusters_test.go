@@ -207,10 +207,13 @@ func TestKeysSayInWhichClusterTheyAreHeld(t *testing.T) {
 		return `{"held":true,"holder":{"pod":"pay-a","cluster":"` + cluster + `","since":"2027-01-01T11:57:00Z"}}`
 	}
 	f := newMock(t, "Mutex").on("list distributedlocks*", listOf(lock)).on("list pods*", listOf(pods[0]))
-	f.on("forward*", fakeSidecar(t, "4040/v1/locks/pay/keys/k", 200, `{"slots":[`+held("fra")+","+held("dub")+"]}")).expectExactOutput("key pay k", 0, `
+	f.on("forward*", sidecarWithKey(t, "k", noLeases, `{"slots":[`+held("fra")+","+held("dub")+"]}")).expectExactOutput("key pay k", 0, `
 k, slot 0: pay-a.fra holds it in cluster fra, for 3 min
 k, slot 1: pay-a holds it in cluster dub (this one), for 3 min
-`)
+Slots in use: 2 of 2
+Waiting calls: 0
+`+countingNote)
+	f.expectContains("revoke pay k --token 7", 1, `nothing was revoked`, `with the --context of cluster "fra", and with --token 7`)
 	f.on("forward*", fakeSidecar(t, "4040/v1/leases?lock=pay", 200, `{"leases":[]}`))
 	assertRun(t, "keys pay", 0, "These are the keys of cluster dub.")
 }

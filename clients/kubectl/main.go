@@ -61,7 +61,7 @@ func run(ctx context.Context, clock survey.Clock, arguments []string, out, errOu
 	root.AddCommand(
 		inspect.NewStatusCommand(session), inspect.NewWhyCommand(session), inspect.NewHistoryCommand(session), inspect.NewCheckCommand(session),
 		steer.NewHandOverCommand(session), steer.NewPauseCommand(session), steer.NewResumeCommand(session),
-		keys.NewKeysCommand(session), keys.NewKeyCommand(session), ui.Command(session), upgrade.NewCommand(session),
+		keys.NewKeysCommand(session), keys.NewKeyCommand(session), keys.NewRevokeCommand(session), ui.Command(session), upgrade.NewCommand(session),
 		&cobra.Command{
 			Use:   "version",
 			Short: "Print the version of this plugin",

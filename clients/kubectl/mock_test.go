@@ -134,9 +134,20 @@ func respond(out http.ResponseWriter, request *http.Request, response any) {
 	}
 }
 
-// fakeSidecar returns a handler that accepts a port forward, and responds to one HTTP request as a sidecar would. It
-// supports only SPDY, like a proxy without WebSockets. The target is the expected port followed by the path.
+// fakeSidecar returns a handler that accepts a port forward, and responds to one HTTP request as a sidecar would. The
+// target is the expected port followed by the path.
 func fakeSidecar(t *testing.T, target string, status int, body string) http.HandlerFunc {
+	return fakeSidecarFunc(t, func(got, _ string) (int, string) {
+		if got != target {
+			t.Errorf("the request is for %s, want %s", got, target)
+		}
+		return status, body
+	})
+}
+
+// fakeSidecarFunc is like fakeSidecar, but computes the response from the request's target and body. It supports only
+// SPDY, like a proxy without WebSockets.
+func fakeSidecarFunc(t *testing.T, answer func(target, body string) (int, string)) http.HandlerFunc {
 	return func(out http.ResponseWriter, request *http.Request) {
 		streams := make(chan func() httpstream.Stream, 2)
 		connection := spdy.NewResponseUpgrader().UpgradeResponse(out, request, func(stream httpstream.Stream, replied <-chan struct{}) error {
@@ -149,9 +160,12 @@ func fakeSidecar(t *testing.T, target string, status int, body string) http.Hand
 		defer connection.Close()
 		<-streams
 		data := (<-streams)()
-		if inner, err := http.ReadRequest(bufio.NewReader(data)); err != nil || data.Headers().Get("port")+inner.RequestURI != target {
-			t.Errorf("the request is %v %v (%v), want %s", data.Headers(), inner, err, target)
+		inner, err := http.ReadRequest(bufio.NewReader(data))
+		if err != nil {
+			t.Errorf("the request cannot be read: %v", err)
+			return
 		}
+		status, body := answer(data.Headers().Get("port")+inner.RequestURI, string(must(io.ReadAll(inner.Body))))
 		fmt.Fprintf(data, "HTTP/1.1 %d X\r\nLocation: /elsewhere\r\nContent-Length: %d\r\n\r\n%s", status, len(body), body)
 		<-connection.CloseChan()
 	}

@@ -52,6 +52,9 @@ func (s *Session) AddOutputFlags(command *cobra.Command, listField, nameTemplate
 // IsText reports whether the command should print its own human-readable text. Otherwise it must call Print.
 func (o *OutputFlags) IsText() bool { return o.printDocument == nil && o.format != "json" }
 
+// IsName reports whether the user wants only names, one on each line.
+func (o *OutputFlags) IsName() bool { return o.format == "name" }
+
 // IsWide reports whether the user wants more columns.
 func (o *OutputFlags) IsWide() bool { return o.format == "wide" }
 

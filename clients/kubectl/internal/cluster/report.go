@@ -20,12 +20,12 @@ const (
 
 var causeCodePattern = regexp.MustCompile(`(?:^|[,;] )([a-z-]+)(?:: |$)`)
 
-var formatNumberPattern = regexp.MustCompile(`(^|[,;] )format \d+, `)
+var versionsPattern = regexp.MustCompile(`(^|[,;] )(?:(?:settings [0-9a-f]{8}|format \d+), )+`)
 
-// DisplayMessage returns the message of a sidecar's condition without the format number, which is meant for programs.
-// The number follows the flags, and not every message has it.
+// DisplayMessage returns the message of a sidecar's condition without the revision of the settings and the format
+// number, which are meant for programs. They follow the flags, and not every message has them.
 func (c Condition) DisplayMessage() string {
-	return formatNumberPattern.ReplaceAllString(c.Message, "$1")
+	return versionsPattern.ReplaceAllString(c.Message, "$1")
 }
 
 // NotHeldCause extracts the cause from a condition with the reason NotHeld, or returns "" as the cause. It also returns

@@ -15,10 +15,11 @@ const (
 // Reason is the reason field of a condition, or of a waiting container.
 type Reason string
 
-// The reasons of the pod condition that a sidecar writes, as defined by the Java class ConditionReasons. NoQuorum also
-// occurs in the conditions of a lock.
+// The reasons of the pod condition that a sidecar writes, as defined by the Java class ConditionReasons. NoQuorum and
+// KeyStuck also occur in the conditions of a lock.
 const (
 	Campaigning Reason = "Campaigning"
+	KeyStuck    Reason = "KeyStuck"
 	NoQuorum    Reason = "NoQuorum"
 	NotHeld     Reason = "NotHeld"
 	Superseded  Reason = "Superseded"

@@ -88,6 +88,8 @@ func lockDetailRows(snapshot rules.LockSnapshot, assessment rules.Assessment) []
 		rows = append(rows, []string{"token", strconv.FormatInt(holders[0].FencingToken, 10)})
 	}
 	switch {
+	case lock.IsMutex() && lock.Spec.Holders > 1:
+		rows = append(rows, []string{"slots", fmt.Sprintf("%d for each key; kubectl holdfast keys %v shows those in use", lock.Spec.Holders, lock)})
 	case lock.IsMutex():
 	case lock.IsMultiCluster():
 		rows = append(rows, []string{"acquired", rules.FormatCount(lock.Status.Transitions, "time") + " in this cluster"})

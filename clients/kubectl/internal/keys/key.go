@@ -28,18 +28,23 @@ func NewKeyCommand(session *cli.Session) *cobra.Command {
 		Use:   "key LOCK KEY",
 		Short: "Say who holds one key of a Mutex lock",
 		Long: `Lets one sidecar ask the Redis nodes who holds a key. So it also finds a holder that has vanished, and a key that was
-released with keepFor. Write -- before a key that begins with a dash, and all options before that.
+released with keepFor. It also counts the calls that wait for the key in the sidecars of this cluster.
+Write -- before a key that begins with a dash, and all options before that.
 You need the right to forward ports of pods.`,
-		Args: cli.ArgCountBetween(2, 2),
-		ValidArgsFunction: session.CompletionFunc(func(operands []string, word cli.ResourceName) []string {
-			if len(operands) > 0 {
-				return nil
-			}
-			return session.LockNames(operands, word)
-		}),
+		Args:              cli.ArgCountBetween(2, 2),
+		ValidArgsFunction: completeLockBeforeKey(session),
 	}
 	command.RunE = session.WithConnection(keyCommands{session, session.AddOutputFlags(command, "slots", `{.holder.pod}{"\n"}`)}.runKey)
 	return command
+}
+
+func completeLockBeforeKey(session *cli.Session) cobra.CompletionFunc {
+	return session.CompletionFunc(func(operands []string, word cli.ResourceName) []string {
+		if len(operands) > 0 {
+			return nil
+		}
+		return session.LockNames(operands, word)
+	})
 }
 
 type slotState struct {
@@ -53,9 +58,12 @@ type slotState struct {
 	KeptForMs    int64 `json:"keptForMs,omitempty"`
 }
 
-// keyState is a sidecar's response about one key. Slots is set only if the lock allows several holders.
+// keyState is the state of one key in Redis.
 type keyState struct {
 	slotState
+	// Key is the name under which sidecars list the key. For a long key, it is a hash.
+	Key string
+	// Slots has one element for each holder that the lock allows.
 	Slots []slotState
 }
 
@@ -65,46 +73,88 @@ func (c keyCommands) runKey(ctx context.Context, arguments []string) error {
 	if err != nil {
 		return err
 	}
-	pods = slices.DeleteFunc(pods, func(pod cluster.Pod) bool { return !pod.IsSidecarRunning() })
-	if len(pods) == 0 {
-		return fmt.Errorf("no sidecar of %s runs, so none can ask the Redis nodes; see kubectl holdfast status %v", lock.Metadata.Name, lock)
-	}
 	key := arguments[1]
+	state, err := readKeyState(ctx, c.API, lock, pods, key)
+	if err != nil {
+		return err
+	}
+	all, err := readLeases(ctx, c.API, lock, pods)
+	if err != nil {
+		return err
+	}
+	if !c.output.IsText() {
+		document := map[string]any{"lock": lock.String(), "key": key, "slots": state.Slots, "warnings": all.warnings()}
+		if waiting := all.waitingByKey[state.Key]; all.countingPods > 0 {
+			document["waitingCalls"], document["blockedForMs"] = waiting.Calls, waiting.BlockedForMs
+		}
+		return c.output.Print(document)
+	}
+	for i := range state.Slots {
+		text.PrintLinef(c.RawOut, "%s", state.describeSlot(key, i, lock, c.Clock.Now()))
+	}
+	if len(state.Slots) > 1 {
+		text.PrintLinef(c.Out, "Slots in use: %d of %d", len(state.heldSlots()), len(state.Slots))
+	}
+	text.PrintLinef(c.Out, "Waiting calls: %s", all.describeWaiting(state.Key))
+	all.printCountingNote(c.Out)
+	for _, line := range all.warnings() {
+		text.PrintLinef(c.Out, "!! %s", line)
+	}
+	return nil
+}
+
+// readKeyState lets the first sidecar that answers read a key from the Redis nodes.
+func readKeyState(ctx context.Context, api cluster.API, lock cluster.Lock, pods []cluster.Pod, key string) (none keyState, _ error) {
+	pods = slices.DeleteFunc(slices.Clone(pods), func(pod cluster.Pod) bool { return !pod.IsSidecarRunning() })
+	if len(pods) == 0 {
+		return none, fmt.Errorf("no sidecar of %s runs, so none can ask the Redis nodes; see kubectl holdfast status %v", lock.Metadata.Name, lock)
+	}
+	// PathEscape leaves a plus as it is, which some servers read as a space.
+	path := "/v1/locks/" + lock.Metadata.Name + "/keys/" + strings.ReplaceAll(url.PathEscape(key), "+", "%2B")
 	var failures []string
 	for _, pod := range pods[:min(len(pods), maxSidecarsToTryPerKey)] {
-		state, err := getFromSidecar[keyState](c.API, pod, "/v1/locks/"+lock.Metadata.Name+"/keys/"+url.PathEscape(key))
-		var statusErr sidecarStatusError
-		switch {
+		state, err := callSidecar[keyState](api, pod, http.MethodGet, path, nil)
+		switch statusErr, _ := errors.AsType[sidecarStatusError](err); {
 		case ctx.Err() != nil:
-			return cluster.ErrInterrupted
+			return none, cluster.ErrInterrupted
 		case cluster.IsRBACDenied(err):
-			return portForwardDeniedError(lock)
-		case errors.As(err, &statusErr) && statusErr.status == http.StatusBadRequest:
-			return errors.New(text.SanitizeLine(statusErr.Detail))
+			return none, portForwardDeniedError(lock)
+		case statusErr.status == http.StatusBadRequest:
+			return none, fmt.Errorf("the sidecar refuses the key %q: %w", key, err)
 		case err != nil:
 			failures = append(failures, text.SanitizeLine(pod.Metadata.Name+": "+err.Error()))
 			continue
+		case len(state.Slots) == 0:
+			state.Slots = []slotState{state.slotState}
 		}
-		if !c.output.IsText() {
-			if len(state.Slots) == 0 {
-				state.Slots = []slotState{state.slotState}
-			}
-			return c.output.Print(map[string]any{"lock": lock.String(), "key": key, "slots": state.Slots})
-		} else if len(state.Slots) == 0 {
-			text.PrintLinef(c.RawOut, "%s: %s", quoteKeyIfNeeded(key), state.describe(lock, c.Clock.Now()))
-		}
-		for i, each := range state.Slots {
-			text.PrintLinef(c.RawOut, "%s, slot %d: %s", quoteKeyIfNeeded(key), i, each.describe(lock, c.Clock.Now()))
-		}
-		return nil
+		return state, nil
 	}
-	return fmt.Errorf("no sidecar has answered; see kubectl holdfast status %v\n%s", lock, strings.Join(failures, "\n"))
+	return none, fmt.Errorf("no sidecar has answered; see kubectl holdfast status %v\n%s", lock, strings.Join(failures, "\n"))
+}
+
+// heldSlots returns the numbers of the slots that have a holder.
+func (s keyState) heldSlots() (held []int) {
+	for i, slot := range s.Slots {
+		if slot.Held {
+			held = append(held, i)
+		}
+	}
+	return held
+}
+
+// describeSlot returns one line with the key and the state of a slot.
+func (s keyState) describeSlot(key string, slot int, lock cluster.Lock, now time.Time) string {
+	name := quoteKeyIfNeeded(key)
+	if len(s.Slots) > 1 {
+		name += fmt.Sprintf(", slot %d", slot)
+	}
+	return name + ": " + text.SanitizeLine(s.Slots[slot].describe(lock, now))
 }
 
 func (s slotState) describe(lock cluster.Lock, now time.Time) string {
 	switch {
 	case !s.Held && s.KeptForMs > 0:
-		return "nobody holds it, and nobody can for " + rules.FormatDuration(time.Duration(s.KeptForMs)*time.Millisecond) + ", because it was released with keepFor"
+		return "nobody holds it, and nobody can for " + formatMilliseconds(s.KeptForMs) + ", because it was released with keepFor"
 	case !s.Held:
 		return "nobody holds it"
 	case s.Holder == nil:

@@ -1,14 +1,13 @@
 package keys
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"io"
-	"net/url"
+	"maps"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -16,7 +15,6 @@ import (
 	"holdfast.dev/kubectl-holdfast/internal/cli"
 	"holdfast.dev/kubectl-holdfast/internal/cluster"
 	"holdfast.dev/kubectl-holdfast/internal/rules"
-	"holdfast.dev/kubectl-holdfast/internal/survey"
 	"holdfast.dev/kubectl-holdfast/internal/text"
 )
 
@@ -31,23 +29,11 @@ func NewKeysCommand(session *cli.Session) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "keys (LOCK... | -l SELECTOR)",
 		Short: "List who holds which key of a Mutex lock",
-		Long: `Asks the sidecar of each pod which keys it holds. If one does not respond, the command names it, and ends with code 1.
+		Long: `Asks the sidecar of each pod which keys it holds, and how many calls wait for them. Calls that are queued inside a
+client are not counted. If a sidecar does not respond, the command names it, and ends with code 1.
 You need the right to forward ports of pods.`,
 	}
 	return session.RunPerLock(command, keyCommands{session, session.AddOutputFlags(command, "keys", `{.key}{"\n"}`)}.runKeys)
-}
-
-type keyLease struct {
-	Key          string    `json:"key"`
-	Pod          string    `json:"pod"`
-	FencingToken int64     `json:"fencingToken"`
-	ValidForMs   int64     `json:"validForMs"`
-	Since        time.Time `json:"since"`
-}
-
-type leasesResponse struct {
-	Leases []keyLease
-	err    error
 }
 
 func (c keyCommands) runKeys(ctx context.Context, input string) error {
@@ -55,39 +41,40 @@ func (c keyCommands) runKeys(ctx context.Context, input string) error {
 	if err != nil {
 		return err
 	}
-	leases, failures := []keyLease{}, []string{}
-	for i, response := range queryAllSidecars(c.API, lock, pods) {
-		pod := pods[i].Metadata.Name
-		switch {
-		case ctx.Err() != nil:
-			return cluster.ErrInterrupted
-		case cluster.IsRBACDenied(response.err):
-			return portForwardDeniedError(lock)
-		case response.err != nil:
-			failures = append(failures, fmt.Sprintf("%s: %v", pod, response.err))
-		default:
-			for _, each := range response.Leases {
-				each.Pod = pod
-				leases = append(leases, each)
+	all, err := readLeases(ctx, c.API, lock, pods)
+	if err != nil {
+		return err
+	} else if len(all.failures) > 0 {
+		err = fmt.Errorf("the keys of %s are missing", rules.FormatCount(len(all.failures), "pod"))
+	}
+	if c.output.IsName() {
+		for i, lease := range all.leases {
+			// Scripts get ordinary keys as they are, but a key must not pose as two lines.
+			if strings.ContainsFunc(lease.Key, func(r rune) bool { return !strconv.IsPrint(r) }) {
+				all.leases[i].Key = strconv.Quote(lease.Key)
 			}
 		}
 	}
-	slices.SortStableFunc(leases, func(a, b keyLease) int { return cmp.Compare(a.Key, b.Key) })
-	if len(failures) > 0 {
-		err = fmt.Errorf("the keys of %s are missing", rules.FormatCount(len(failures), "pod"))
-	}
 	if !c.output.IsText() {
-		return errors.Join(c.output.Print(map[string]any{"lock": lock.String(), "keys": leases, "warnings": failures}), err)
+		return errors.Join(c.output.Print(map[string]any{"lock": lock.String(), "keys": all.leases, "waiting": all.waiting(), "warnings": all.warnings()}), err)
 	}
 	out := c.Out
-	for _, line := range failures {
+	for _, line := range all.warnings() {
 		text.PrintLinef(out, "!! %s", line)
 	}
-	if len(failures) > 0 {
+	if len(all.warnings()) > 0 {
 		fmt.Fprintln(out)
 	}
-	text.PrintLinef(out, "%s: %s held; %d of %s answered", lock.Metadata.Name, rules.FormatCount(len(leases), "key"), len(pods)-len(failures), rules.FormatCount(len(pods), "pod"))
-	printLeases(c.RawOut, leases, c.Clock.Now())
+	leasesByKey := map[string][]keyLease{}
+	for _, lease := range all.leases {
+		leasesByKey[lease.Key] = append(leasesByKey[lease.Key], lease)
+	}
+	text.PrintLinef(out, "%s: %s held; %d of %s answered", lock.Metadata.Name, rules.FormatCount(len(leasesByKey), "key"), len(pods)-len(all.failures), rules.FormatCount(len(pods), "pod"))
+	if rows := keyRows(lock, all, leasesByKey, c.Clock.Now()); len(rows) > 1 {
+		fmt.Fprintln(out)
+		text.PrintTable(c.RawOut, "  ", rows)
+		all.printCountingNote(out)
+	}
 	if lock.IsMultiCluster() {
 		fmt.Fprintln(out)
 		text.PrintLinef(out, "These are the keys of cluster %s. For a key in any cluster, see kubectl holdfast key %v KEY", lock.Status.Cluster, lock)
@@ -95,24 +82,32 @@ func (c keyCommands) runKeys(ctx context.Context, input string) error {
 	return err
 }
 
-func queryAllSidecars(api cluster.API, lock cluster.Lock, pods []cluster.Pod) []leasesResponse {
-	responses := make([]leasesResponse, len(pods))
-	survey.ForEachConcurrently(len(pods), func(i int) {
-		response, err := getFromSidecar[leasesResponse](api, pods[i], "/v1/leases?lock="+url.QueryEscape(lock.Metadata.Name))
-		responses[i] = leasesResponse{response.Leases, err}
-	})
-	return responses
-}
-
-func printLeases(out io.Writer, leases []keyLease, now time.Time) {
-	if len(leases) == 0 {
-		return
+// keyRows returns a heading, a row for each lease, and a row for each key that calls wait for although no answering pod
+// holds it. The columns about a whole key are filled only in its first row.
+func keyRows(lock cluster.Lock, all lockLeases, leasesByKey map[string][]keyLease, now time.Time) [][]string {
+	ifSeveralHolders := func(cell string) string {
+		if lock.Spec.Holders > 1 {
+			return cell
+		}
+		return ""
 	}
-	rows := [][]string{{"KEY", "HELD BY", "FOR", "VALID FOR", "TOKEN"}}
-	for _, each := range leases {
-		rows = append(rows, []string{quoteKeyIfNeeded(each.Key), each.Pod, rules.FormatElapsed(each.Since, now),
-			rules.FormatDuration(time.Duration(each.ValidForMs) * time.Millisecond), strconv.FormatInt(each.FencingToken, 10)})
+	rows := [][]string{{"KEY", "HELD BY", "FOR", "VALID FOR", "TOKEN", ifSeveralHolders("SLOTS IN USE"), "WAITING"}}
+	keys := slices.AppendSeq(slices.Collect(maps.Keys(leasesByKey)), maps.Keys(all.waitingByKey))
+	slices.Sort(keys)
+	for _, key := range slices.Compact(keys) {
+		leases := leasesByKey[key]
+		slots, waiting := ifSeveralHolders(fmt.Sprintf("%d of %d", len(leases), lock.Spec.Holders)), all.describeWaiting(key)
+		if len(leases) == 0 {
+			rows = append(rows, []string{quoteKeyIfNeeded(key), "?", "", "", "", "", waiting})
+		}
+		for _, lease := range leases {
+			validFor := formatMilliseconds(lease.ValidForMs)
+			if lease.Ending != "" {
+				validFor += " (" + lease.Ending + ")"
+			}
+			rows = append(rows, []string{quoteKeyIfNeeded(key), lease.Pod, rules.FormatElapsed(lease.Since, now), validFor, strconv.FormatInt(lease.FencingToken, 10), slots, waiting})
+			slots, waiting = "", ""
+		}
 	}
-	fmt.Fprintln(out)
-	text.PrintTable(out, "  ", rows)
+	return rows
 }

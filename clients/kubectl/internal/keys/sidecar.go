@@ -1,5 +1,5 @@
-// Package keys implements the commands "keys" and "key", which query sidecars about the keys of a Mutex lock. They use
-// port forwarding, so Kubernetes RBAC decides per namespace who may see keys.
+// Package keys implements the commands "keys", "key" and "revoke", which send requests about the keys of a Mutex lock
+// to sidecars. They use port forwarding, so Kubernetes RBAC decides per namespace who may run them.
 package keys
 
 import (
@@ -30,12 +30,15 @@ const (
 
 // sidecarStatusError is a sidecar's HTTP response with a status other than 200.
 type sidecarStatusError struct {
-	status int
-	Detail string
+	status       int
+	Code, Detail string
 }
 
 func (r sidecarStatusError) Error() string {
-	return strings.TrimSuffix(fmt.Sprintf("status %d: %s", r.status, r.Detail), ": ")
+	if r.Detail == "" {
+		return fmt.Sprintf("status %d", r.status)
+	}
+	return fmt.Sprintf("status %d: %q", r.status, r.Detail)
 }
 
 // readMutexAndPods returns a Mutex lock, and those of its pods that have not finished and whose sidecar has run at
@@ -55,8 +58,9 @@ func readMutexAndPods(session *cli.Session, name string) (cluster.Lock, []cluste
 	}), s.RequirePods()
 }
 
-// getFromSidecar sends a GET request to a pod's sidecar by port forwarding, and decodes the JSON response.
-func getFromSidecar[T any](api cluster.API, pod cluster.Pod, path string) (none T, _ error) {
+// callSidecar sends a request to a pod's sidecar by port forwarding, and decodes the JSON response. The path must be
+// escaped. body is JSON, or nil.
+func callSidecar[T any](api cluster.API, pod cluster.Pod, method, path string, body []byte) (none T, _ error) {
 	if !pod.IsSidecarRunning() {
 		return none, errors.New("its sidecar does not run")
 	}
@@ -64,19 +68,19 @@ func getFromSidecar[T any](api cluster.API, pod cluster.Pod, path string) (none 
 	defer cancel()
 	port := cmp.Or(pod.SidecarEnv("HOLDFAST_PORT"), "4040")
 	return cluster.PortForward(api, pod, port, func(connection io.ReadWriter) (result T, _ error) {
-		fmt.Fprintf(connection, "GET %s HTTP/1.1\r\nHost: 127.0.0.1\r\nConnection: close\r\n\r\n", path)
+		fmt.Fprintf(connection, "%s %s HTTP/1.1\r\nHost: 127.0.0.1\r\nConnection: close\r\nContent-Length: %d\r\n\r\n%s", method, path, len(body), body)
 		response, err := http.ReadResponse(bufio.NewReader(io.LimitReader(connection, maxResponseBytes)), nil)
 		if err != nil {
 			return result, fmt.Errorf("port %s of the pod does not answer", port)
 		}
 		defer response.Body.Close()
-		body := json.NewDecoder(response.Body)
+		decoder := json.NewDecoder(response.Body)
 		if response.StatusCode != http.StatusOK {
 			statusErr := sidecarStatusError{status: response.StatusCode}
-			_ = body.Decode(&statusErr) // The detail is optional.
+			_ = decoder.Decode(&statusErr) // The detail is optional.
 			return result, statusErr
 		}
-		if err := body.Decode(&result); err != nil {
+		if err := decoder.Decode(&result); err != nil {
 			return result, fmt.Errorf("its answer cannot be read: %w", err)
 		}
 		return result, nil

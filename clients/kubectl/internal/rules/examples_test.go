@@ -87,7 +87,7 @@ func TestFormatNumberInTheMessagesOfPodsChangesNoAssessment(t *testing.T) {
 		for _, pod := range example.Pods {
 			for i, condition := range pod.Status.Conditions {
 				if strings.HasPrefix(condition.Type, "holdfast.dev/") {
-					pod.Status.Conditions[i].Message = flags.ReplaceAllString(condition.Message, "${0}format 8, ")
+					pod.Status.Conditions[i].Message = flags.ReplaceAllString(condition.Message, "${0}settings 0123abcd, format 8, ")
 				}
 			}
 		}

@@ -75,6 +75,12 @@ func Assess(snapshot LockSnapshot, now time.Time) Assessment {
 	isPaused := a.Lock.IsPaused() || len(a.Lock.RemoteClustersPausing()) > 0
 	if degraded := a.Lock.Condition("Degraded"); degraded.Status == cluster.True && result.Group != NeedsAttention && !isPaused {
 		result = Assessment{Group: NeedsAttention, Why: degraded.Message, NextStep: a.describeLockCommand()}
+		if degraded.Reason == cluster.KeyStuck {
+			result.NextStep = a.pluginCommand("keys " + a.Lock.Metadata.Name)
+		}
+	}
+	if !isPaused {
+		result = a.withPendingSettings(result)
 	}
 	result.Pods, result.Shards = verdicts, a.shardSummary()
 	result.StandbyCount = len(filterVerdicts(verdicts, isStandby)) + countRemoteStandbys(snapshot.Lock)
@@ -120,6 +126,22 @@ func (a lockAssessor) assess() Assessment {
 		return a.assessHeld()
 	}
 	return a.assessUnheld()
+}
+
+// withPendingSettings adds to an assessment that a changed setting has not reached all sidecars. That is a fault only
+// once it has lasted longer than a kubelet needs to deliver the lock's file.
+func (a lockAssessor) withPendingSettings(result Assessment) Assessment {
+	const deliveryTimeout = 2 * time.Minute
+	switch applied := a.Lock.Condition("SettingsApplied"); {
+	case applied.Status != cluster.False || result.Group == NeedsAttention:
+	case a.now.Sub(applied.LastTransitionTime) >= deliveryTimeout:
+		return Assessment{Group: NeedsAttention, Why: applied.Message, NextStep: a.describeLockCommand()}
+	case result.Why == "":
+		result.Why, result.HasCaveat = applied.Message, true
+	default:
+		result.Why, result.HasCaveat = result.Why+"; "+applied.Message, true
+	}
+	return result
 }
 
 func (a lockAssessor) assessMutex() Assessment {

@@ -117,6 +117,8 @@ func (d podDiagnoser) diagnose() PodVerdict {
 		return d.startingOrBroken("its sidecar has not started", d.describePodCommand())
 	case d.lock.IsMutex() && d.lock.Condition("Ready").Reason == cluster.NodeSetReplaced:
 		return d.markBrokenIfAppContainerFails(PodVerdict{State: PodWaiting, Why: "the lock's Redis nodes were replaced, so it may get no keys"})
+	case d.lock.IsMutex() && pod.LockCondition(d.lock.Metadata.Name).Reason == cluster.KeyStuck:
+		return d.markBrokenIfAppContainerFails(PodVerdict{State: PodStandby, Why: pod.LockCondition(d.lock.Metadata.Name).DisplayMessage(), HasCaveat: true})
 	case d.lock.IsMutex():
 		return d.markBrokenIfAppContainerFails(PodVerdict{State: PodStandby, Why: "acquires keys on demand"})
 	}

@@ -105,7 +105,7 @@ func (c *handOverCommand) run(ctx context.Context, input, requestedSuccessor str
 	remoteHolder, isRemote := lock.RemoteHolder()
 	switch {
 	case lock.IsMutex():
-		return fmt.Errorf("%s has mode Mutex, and only applications release its keys; see kubectl holdfast keys %v", name, lock)
+		return fmt.Errorf("%s has mode Mutex, so it cannot be handed over; see kubectl holdfast keys %v, and revoke a key that is stuck", name, lock)
 	case lock.IsSharded():
 		return fmt.Errorf("%s has mode Shards, and its pods divide the shards themselves; to move the shards of a pod, delete that pod. See kubectl holdfast status %v", name, lock)
 	case lock.Spec.Suspend:
