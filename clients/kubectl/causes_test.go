@@ -150,10 +150,12 @@ var troubleScenarios = map[string]troubleScenario{
 	"SuspensionBroken":                                        eventScenario(false, paused, "u1"),
 	"AuthorityExpiring":                                       eventScenario(false, healthyExample, ""),
 	"ConfigurationRefused":                                    nodeSetConditionScenario(true, "Configured"),
+	"KeyStuck":                                                exampleScenario(true, "a key is stuck", "on a key with all 2 slots in use, held by pay-a"),
+	"SidecarsBehind":                                          exampleScenario(false, "a changed setting is on its way", "has not reached the sidecars of pay-a"),
 }
 
 // entriesWithoutScenario are the other entries of the page: normal states, the ends of past terms, and what no object of the cluster shows.
-const entriesWithoutScenario = "HeldInAnotherCluster|NoHolder|Held|Campaigning|LeftToSidecars|" +
+const entriesWithoutScenario = "HeldInAnotherCluster|NoHolder|Held|HeldPerKey|Campaigning|OnDemand|Applied|LeftToSidecars|" +
 	"HandedOver|PodDeleted|Unhealthy|LostQuorum|Vanished|Released|Unknown|Requests go to a proxy.|Symptoms|Events|" +
 	`"missing value for HOLDFAST_MAY_START"`
 
