@@ -178,12 +178,19 @@ func (c *callLimiter) tryWithoutWaitingFirstUnderLoad(ctx context.Context, k key
 	}
 	q := c.join(queueID{kind: kindProbe})
 	defer c.leave(q)
-	if !q.acquirePermit(ctx, max(k.retryDeadline(), clock.Now()+time.Second)) {
-		return nil, response{}, overloadOrCancellationError(ctx)
+	// As with a final attempt, the probes ahead may be taking over from overdue holders, so only their failure ends the wait.
+	queuedAt := clock.Now()
+	if !q.acquirePermit(ctx, forever) {
+		return nil, response{}, context.Cause(ctx)
+	}
+	if _, failure := c.lastRefusalAndFailure(q); failure.err != nil && failure.completedAt >= max(k.retryDeadline(), queuedAt) {
+		q.releasePermit()
+		return nil, failure.response, failure.err
 	}
 	probe := k
 	probe.isNonWaitingRequest = true
 	t, r, err := send(ctx, probe)
+	c.recordRefusalOrFailure(ctx, q, callOutcome{response: r, err: err, completedAt: clock.Now()})
 	q.releasePermit()
 	if r.status != http.StatusConflict || k.isNonWaitingRequest {
 		return t, r, err
