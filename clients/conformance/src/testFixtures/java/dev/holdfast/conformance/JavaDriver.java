@@ -82,7 +82,10 @@ record JavaDriver(
             return run(behavior) ? "ok" : kind.equals("once") ? "done" : "held";
         } catch (Exception e) {
             return switch (e) {
-                case LeaseLostException _ -> "lost";
+                case LeaseLostException _ -> {
+                    log("loss", String.valueOf(e.getMessage()), 0);
+                    yield "lost";
+                }
                 case HoldfastException _ when e.getCause() instanceof IOException -> "unavailable";
                 case HoldfastException _, IllegalArgumentException _ -> {
                     log("refusal", String.valueOf(e.getMessage()), 0);
@@ -162,6 +165,9 @@ record JavaDriver(
                     if (behavior.startsWith("step-")) {
                         terminated.await(); // The client does not interrupt the work of a key when it is closed.
                         Thread.sleep(Long.parseLong(behavior.substring("step-".length())));
+                    } else if (behavior.startsWith("finish-")) {
+                        Thread.sleep(Long.parseLong(behavior.substring("finish-".length())));
+                        client.withKey(lock, "inner", maxWait, lease -> work("return", List.of(lease)));
                     } else {
                         Thread.sleep(Long.MAX_VALUE);
                     }
