@@ -1,6 +1,5 @@
 package dev.holdfast.redlock;
 
-import java.util.function.BooleanSupplier;
 import static java.util.concurrent.TimeUnit.NANOSECONDS;
 
 import dev.holdfast.redlock.Acquisition.Holder;
@@ -10,6 +9,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.Executor;
+import java.util.function.BooleanSupplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 

@@ -14,8 +14,8 @@ import java.util.Set;
  */
 final class SlotWatchLimiter {
 
-    /** The number of slots that those callers may wait for together. Each needs about 3 kB. */
-    static final int MAX_WATCHED_SLOTS = 2500;
+    /** The number of slots that those callers may wait for together. Each needs up to 8 kB. */
+    static final int MAX_WATCHED_SLOTS = 1000;
 
     private final Map<String, Watcher> watchersByLockName = new HashMap<>();
     private final Set<Watcher> queued = new LinkedHashSet<>();

@@ -226,7 +226,7 @@ class SeveralHoldersTest {
             }
         });
         Redlock holder = nodes.client("holder", LEASE);
-        List<Lock> keys = IntStream.range(0, 60)
+        List<Lock> keys = IntStream.range(0, 30)
                 .mapToObj(i -> Lock.key("key" + i, LEASE).withHolders(50))
                 .toList();
         List<List<Lease>> leases = keys.stream().map(key -> fill(holder, key)).toList();
@@ -240,7 +240,7 @@ class SeveralHoldersTest {
         nodes.advance(Duration.ofSeconds(2));
 
         assertThat(asked).allMatch(CompletableFuture::isDone);
-        assertThat(held(asked)).extracting(Lease::lock).containsExactly("key59");
+        assertThat(held(asked)).extracting(Lease::lock).containsExactly("key29");
     }
 
     @Test

@@ -308,6 +308,7 @@ class OpenApiTest {
         for (String path : List.of(
                 LOCK + "/resign",
                 LOCK + "/acquire",
+                LOCK + "/revoke",
                 KEY + "/acquire",
                 LEASE + "/renew",
                 LEASE + "/release",

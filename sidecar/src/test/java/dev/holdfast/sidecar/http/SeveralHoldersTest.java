@@ -4,15 +4,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.redlock.LeaseTiming;
 import dev.holdfast.redlock.Lock;
-import dev.holdfast.sidecar.mutex.Caller;
-import dev.holdfast.sidecar.mutex.Key;
 import dev.holdfast.sidecar.mutex.KeyLease;
 import dev.holdfast.sidecar.mutex.KeyLease.EndReason;
 import dev.holdfast.sidecar.mutex.Mutex;
-import dev.holdfast.sidecar.mutex.Mutex.AcquireOptions;
-import dev.holdfast.sidecar.mutex.Mutex.Outcome;
 import io.vertx.core.json.JsonObject;
-import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
