@@ -30,10 +30,10 @@ final class ContenderContext {
     /**
      * The lock records that earlier contenders of this process have seen, and since when, by slot name. A crashed
      * holder is detected by seeing its record unchanged for a whole lease. Without this cache, a caller that repeats
-     * single attempts would restart that timing with each one. The cache must be large enough for all the lock names
-     * that callers cycle through.
+     * single attempts would restart that timing with each one, and wait for a whole lease once the holder is overdue.
+     * An entry needs about a kilobyte.
      */
-    private final Map<String, RecordWatch> recordWatchesBySlotName = new LruMap<>(8192);
+    private final Map<String, RecordWatch> recordWatchesBySlotName = new LruMap<>(4096);
 
     /**
      * For each waiter in a queue on Redis, a function that polls the Redis node with a given index. Sorted by waiter
