@@ -201,7 +201,9 @@ class NodeSetsTest {
         assertThat(loops.nodes.admitted).containsExactly(uid);
         assertThat(loops.nodes.recordedBefore).containsExactly("Bootstrapping");
         namespace.awaitNodeSet("default", "Bootstrapped", "Fresh");
-        assertThat(Serialization.<Object>unmarshal(namespace.configuration("payments"), Object.class))
+        String settings = Objects.requireNonNull(namespace.configuration("payments"))
+                .replaceFirst(",\\s+\"revision\" : \"[0-9a-f]{8}\"", "");
+        assertThat(Serialization.<Object>unmarshal(settings, Object.class))
                 .isEqualTo(Serialization.<Object>unmarshal(
                         """
                         {"lock": "payments", "namespace": "%1$s", "mode": "Leader", "holders": 3, "leaseDuration": "5s",

@@ -139,9 +139,9 @@ class ModeTableLocksTest {
                 """.formatted(spec);
     }
 
-    /** The sidecar's configuration as text, without the addresses of lambdas, which always differ. */
+    /** The sidecar's configuration as text, without the revision and the addresses of lambdas, which always differ. */
     private String settingsOf(DistributedLock lock) throws IOException {
-        return inSidecar(lock, NODES).toString().replaceAll("@\\p{XDigit}+", "");
+        return inSidecar(lock, NODES).toString().replaceAll("@\\p{XDigit}+|revision=\\S+", "");
     }
 
     private LockConfig inSidecar(DistributedLock lock, LockFile.Nodes nodes) throws IOException {

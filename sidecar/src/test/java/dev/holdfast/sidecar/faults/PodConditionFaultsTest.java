@@ -9,6 +9,7 @@ import dev.holdfast.redlock.redis.RedisCluster;
 import dev.holdfast.sidecar.kubernetes.NeedsApiServer;
 import dev.holdfast.sidecar.kubernetes.TestApiServer;
 import dev.holdfast.sidecar.kubernetes.TestPod;
+import io.vertx.core.json.JsonObject;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
@@ -83,6 +84,43 @@ class PodConditionFaultsTest {
 
         sidecar.changeSettings(settings -> settings.put("suspend", false));
         assertThat(awaitHeld()).isGreaterThan(token);
+    }
+
+    @Test
+    void sidecarConfirmsTheRevisionThatItHasApplied() throws Exception {
+        long token = awaitHeld();
+
+        sidecar.changeSettings(settings -> settings.put("revision", "0123abcd"));
+        awaitCondition(held(token).replace("format 8", "settings 0123abcd, format 8"));
+
+        // After a rollback, the operator writes no revision.
+        sidecar.changeSettings(settings -> settings.putNull("revision"));
+        awaitCondition(held(token));
+    }
+
+    @Test
+    @Timeout(180)
+    void keyIsReportedAsStuckAfterAMinuteUntilItIsRevoked() throws Exception {
+        String onDemand = "False/OnDemand/format 8, acquires keys on demand";
+        String holding = sidecar.acquireAsync("k", "{\"autoRenew\":true,\"wait\":\"20s\"}").join().body();
+        long token = new JsonObject(holding).getLong("fencingToken");
+        await().atMost(PATIENCE).until(() -> onDemand.equals(pod.condition(SidecarProcess.MUTEX)));
+
+        var waiting = sidecar.acquireAsync("k", "{\"wait\":\"150s\"}");
+
+        await().atLeast(Duration.ofMinutes(1))
+                .atMost(PATIENCE.plusMinutes(1))
+                .pollInterval(Duration.ofSeconds(1))
+                .until(() -> !onDemand.equals(pod.condition(SidecarProcess.MUTEX)));
+        assertThat(pod.condition(SidecarProcess.MUTEX))
+                .isEqualTo("False/KeyStuck/format 8, its calls have waited over a minute for a key that pod shop-0 holds");
+        assertThat(sidecar.metrics()).containsPattern("holdfast_key_blocked_seconds\\{lock=\"orders\"} [6-9]\\d");
+
+        String revocation = "{\"key\":\"k\",\"fencingToken\":" + token + "}";
+        assertThat(sidecar.send("POST", "/v1/locks/orders/revoke", revocation).join().statusCode()).isEqualTo(200);
+
+        assertThat(waiting.join().body()).contains("leaseId");
+        await().atMost(PATIENCE).until(() -> onDemand.equals(pod.condition(SidecarProcess.MUTEX)));
     }
 
     private static String held(long token) {
