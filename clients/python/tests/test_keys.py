@@ -74,6 +74,19 @@ def test_refused_renewal_names_a_revocation(locks, action, is_revoked):
     assert ("revoked" in str(lost.value)) == is_revoked
 
 
+def test_list_of_one_key_is_renewed_by_responses_that_only_list_tokens(locks, requests, monkeypatch):
+    serve = LockStore.serve
+
+    def drop_single_token(store, pod, method, target, *rest):
+        status, body = serve(store, pod, method, target, *rest)
+        return status, body | ({"fencingToken": None} if target.endswith("/renew") else {})
+
+    monkeypatch.setattr(LockStore, "serve", drop_single_token)
+    with locks.pod().keys("orders", ["a"]) as leases:
+        while requests.qsize() < 3:
+            leases["a"].sleep(0.01)
+
+
 def test_key_stays_visible_text_in_errors_and_logs(locks, caplog, monkeypatch):
     seeded, client = random.Random(116), locks.pod()
     monkeypatch.setattr(_memory.LockStore, "_release", lambda *_: (410, {}))

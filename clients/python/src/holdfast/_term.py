@@ -36,6 +36,11 @@ _terms_that_exit_on_overrun: set[Term] = set()
 after_fork(_terms_that_exit_on_overrun.clear)
 
 
+def _tokens_of(grant: Json) -> object:
+    """Returns what identifies a grant's term. A list of one key may get ``fencingToken`` in only some responses."""
+    return grant.get("fencingTokens") or grant.get("fencingToken")
+
+
 class Term:
     """Tracks one hold of a key, leadership or shard, from acquisition to release.
 
@@ -151,7 +156,7 @@ class Term:
         """Applies a renewal or poll response. The term is lost if it has no validity or a different fencing token."""
         self.is_held()  # Check the local deadline first, so that a stall is reported as the cause.
         self._ending = grant.get("reason") or grant.get("ending") or self._ending
-        if grant.get("fencingToken", 0) != self.token or not grant.get("validForMs"):
+        if _tokens_of(grant) != _tokens_of(self.grant) or not grant.get("validForMs"):
             detail = grant.get("detail", "this pod no longer holds the lock")
             self.stop(_LOSS_REASON_BY_ENDING.get(self._ending) or detail)
             self.validity.expire_now()
