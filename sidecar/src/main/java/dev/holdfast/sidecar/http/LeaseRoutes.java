@@ -189,15 +189,15 @@ final class LeaseRoutes {
                 .put("since", lease.acquiredAt().truncatedTo(ChronoUnit.MILLIS).toString());
     }
 
+    /** Adds the same fields for an acquisition and its renewals, because clients compare them. */
     static JsonObject addFencingTokens(JsonObject json, Grant lease) {
-        return switch (lease) {
-            case KeyLease key -> json.put("fencingToken", key.fencingToken());
-            case KeyGroup group -> {
-                JsonObject tokens = new JsonObject();
-                group.members().forEach(key -> tokens.put(key.key().text(), key.fencingToken()));
-                yield json.put("fencingTokens", tokens);
-            }
-        };
+        lease.onlyKey().ifPresent(key -> json.put("fencingToken", key.fencingToken()));
+        if (lease instanceof KeyGroup group) {
+            JsonObject tokens = new JsonObject();
+            group.members().forEach(key -> tokens.put(key.key().text(), key.fencingToken()));
+            json.put("fencingTokens", tokens);
+        }
+        return json;
     }
 
     /** Adds {@code ending} if the validity that has been granted is the lease's last, so that a client can say why. */

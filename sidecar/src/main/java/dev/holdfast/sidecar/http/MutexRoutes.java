@@ -329,7 +329,6 @@ final class MutexRoutes {
         LeaseRoutes.addMaxHoldField(json, lease);
         LeaseRoutes.addEndingField(json, lease);
         lease.onlyKey().ifPresent(key -> {
-            json.put("fencingToken", key.fencingToken());
             key.slot().ifPresent(slot -> json.put("slot", slot));
             if (call.isFromHoldfastRun()) {
                 key.markHeldByHoldfastRun();

@@ -1549,6 +1549,10 @@ components:
         lock: {type: string}
         held: {type: boolean}
         fencingTokens: {type: object, additionalProperties: {type: integer, format: int64}}
+        fencingToken:
+          type: integer
+          format: int64
+          description: The token, if you requested one key.
         validForMs: {type: integer, format: int64, minimum: 0}
         autoRenew: {type: boolean}
         since: {type: string, format: date-time}

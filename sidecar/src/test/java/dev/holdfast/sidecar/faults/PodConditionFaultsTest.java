@@ -102,7 +102,9 @@ class PodConditionFaultsTest {
     @Timeout(180)
     void keyIsReportedAsStuckAfterAMinuteUntilItIsRevoked() throws Exception {
         String onDemand = "False/OnDemand/format 8, acquires keys on demand";
-        String holding = sidecar.acquireAsync("k", "{\"autoRenew\":true,\"wait\":\"20s\"}").join().body();
+        String holding = sidecar.acquireAsync("k", "{\"autoRenew\":true,\"wait\":\"20s\"}")
+                .join()
+                .body();
         long token = new JsonObject(holding).getLong("fencingToken");
         await().atMost(PATIENCE).until(() -> onDemand.equals(pod.condition(SidecarProcess.MUTEX)));
 
@@ -113,11 +115,15 @@ class PodConditionFaultsTest {
                 .pollInterval(Duration.ofSeconds(1))
                 .until(() -> !onDemand.equals(pod.condition(SidecarProcess.MUTEX)));
         assertThat(pod.condition(SidecarProcess.MUTEX))
-                .isEqualTo("False/KeyStuck/format 8, its calls have waited over a minute for a key that pod shop-0 holds");
+                .isEqualTo(
+                        "False/KeyStuck/format 8, its calls have waited over a minute for a key that pod shop-0 holds");
         assertThat(sidecar.metrics()).containsPattern("holdfast_key_blocked_seconds\\{lock=\"orders\"} [6-9]\\d");
 
         String revocation = "{\"key\":\"k\",\"fencingToken\":" + token + "}";
-        assertThat(sidecar.send("POST", "/v1/locks/orders/revoke", revocation).join().statusCode()).isEqualTo(200);
+        assertThat(sidecar.send("POST", "/v1/locks/orders/revoke", revocation)
+                        .join()
+                        .statusCode())
+                .isEqualTo(200);
 
         assertThat(waiting.join().body()).contains("leaseId");
         await().atMost(PATIENCE).until(() -> onDemand.equals(pod.condition(SidecarProcess.MUTEX)));

@@ -162,6 +162,8 @@ class SeveralKeysTest {
         assertThat(bounded.getLong("maxHoldMs")).isEqualTo(ApiFixture.MAX_HOLD.toMillis());
         assertThat(bounded.getLong("fencingToken"))
                 .isEqualTo(bounded.getJsonObject("fencingTokens").getLong("a+b c"));
+        assertThat(pods.post(pods.portOfA, path(bounded) + "/renew", "").body())
+                .contains("\"fencingToken\":" + bounded.getLong("fencingToken"));
 
         assertThat(pods.delete(pods.portOfA, path(bounded) + "?keepFor=1m").statusCode())
                 .isEqualTo(204);
