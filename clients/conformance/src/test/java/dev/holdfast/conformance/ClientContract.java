@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.conformance.Driver.Call;
 import dev.holdfast.conformance.LanguageClients.Language;
+import dev.holdfast.sidecar.faults.SidecarProcess;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
@@ -62,20 +63,23 @@ abstract class ClientContract extends Scenarios implements FaultlessContract {
     void tryTakesTheKeyOfACrashedHolder() throws IOException {
         try (var crashing = bed.sidecar("crashing")) {
             bed.run(each -> {
-                String path = "/v1/locks/" + each.lock("try") + "/keys/crashed/acquire";
-                Awaitility.await()
-                        .atMost(LONG_TIMEOUT)
-                        .ignoreExceptions()
-                        .until(() -> crashing.send("POST", path, "{\"autoRenew\":true}")
-                                        .get()
-                                        .statusCode()
-                                == 201);
+                holdOverHttp(crashing, each.lock("try"), "crashed");
                 bed.injectRecoverableFault(crashing::kill);
                 Thread.sleep(LEASE.plus(LEASE.dividedBy(2)));
 
                 assertThat(each.inA("try", "return", ZERO, "crashed").result()).isEqualTo("ok");
             });
         }
+    }
+
+    /** Waits until a sidecar that has just started holds the key, which it then renews by itself. */
+    static void holdOverHttp(SidecarProcess sidecar, String lock, String key) {
+        String path = "/v1/locks/" + lock + "/keys/" + key + "/acquire";
+        Awaitility.await()
+                .atMost(LONG_TIMEOUT)
+                .ignoreExceptions()
+                .until(() ->
+                        sidecar.send("POST", path, "{\"autoRenew\":true}").get().statusCode() == 201);
     }
 
     /** The proxy adds an unknown event to each stream. */

@@ -4,11 +4,15 @@ import static dev.holdfast.conformance.LanguageClients.LONG_TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.conformance.Driver.Call;
+import dev.holdfast.conformance.Driver.Entry;
+import io.vertx.core.json.JsonObject;
+import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.stream.Stream;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Tag;
@@ -91,6 +95,61 @@ class CurrentSidecarTest extends ClientContract implements CurrentClientsContrac
 
             // The first event of its connection may end the first pause.
             assertThat(pauses.subList(1, 3)).allMatch(pause -> pause.compareTo(LEASE.dividedBy(4)) > 0);
+        });
+    }
+
+    /** Pod a has never seen these leases. Of the calls for one key, some wait in the client's own queue. */
+    @Test
+    void shortWaitTakesOverFromAnOverdueHolder() throws IOException {
+        Duration wait = Duration.ofMillis(200);
+        try (var crashing = bed.sidecar("overdue")) {
+            bed.run(each -> {
+                for (String key : List.of("overdue", "overdue-1", "overdue-2")) {
+                    holdOverHttp(crashing, each.lock("key"), key);
+                }
+                bed.injectRecoverableFault(crashing::kill);
+                Thread.sleep(LEASE.plus(LEASE.dividedBy(2)));
+
+                Call several = each.inA("keys", "return", wait, "overdue-1", "overdue-2");
+                List<Call> calls = Stream.generate(() -> each.inA("key", "return", wait, "overdue"))
+                        .limit(10)
+                        .toList();
+
+                assertThat(several.result()).isEqualTo("ok");
+                assertThat(calls.stream().map(Call::result)).contains("ok").isSubsetOf("ok", "held");
+                long firstStart = calls.stream()
+                        .flatMap(call -> call.entries("start").stream())
+                        .mapToLong(Entry::atMillis)
+                        .min()
+                        .orElseThrow();
+                // A refusal because of the new holder can arrive just before that holder's work starts.
+                assertThat(calls.stream().flatMap(call -> call.entries("result").stream()))
+                        .allMatch(result -> result.atMillis()
+                                > firstStart - LEASE.dividedBy(2).toMillis());
+            });
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"maxHold", "revo"})
+    void lossNamesItsCauseTheLockAndTheKey(String cause) {
+        bed.run(each -> {
+            String lock = cause.equals("maxHold") ? "limited" : each.lock("key");
+            String key = each.name() + "-stuck\n\u200b";
+            Call call = each.a().call("key", lock, "hold", LONG_TIMEOUT, key);
+            long token = call.await("start", 1).getFirst().number();
+
+            if (!cause.equals("maxHold")) {
+                var body = new JsonObject().put("key", key).put("fencingToken", token);
+                assertThat(send("POST", each.urlOfA() + "/v1/locks/" + lock + "/revoke", body.encode()))
+                        .contains("freeInMs");
+            }
+
+            assertThat(call.result()).isEqualTo("lost");
+            assertThat(call.entries("loss").getFirst().name())
+                    .contains(cause, lock, each.name() + "-stuck\\n")
+                    .containsIgnoringCase("200b")
+                    .doesNotContain("\n", "\u200b", "in time");
         });
     }
 }

@@ -32,4 +32,15 @@ interface SeveralHoldersContract extends FaultlessContract {
             assertThat(holder.cancel().result()).isEqualTo("cancelled");
         });
     }
+
+    /** The other slot is free. But if each holder waited for a second slot, none would get one. */
+    @Test
+    default void nestedCallIsRefusedDespiteAFreeSlot() {
+        languages().run(each -> {
+            Call call = each.a().call("key", "pairs", "nest", LONG_TIMEOUT, each.name());
+
+            assertThat(call.result()).isEqualTo("nested");
+            assertThat(call.entries("start")).hasSize(1);
+        });
+    }
 }

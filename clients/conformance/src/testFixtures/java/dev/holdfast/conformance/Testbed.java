@@ -51,6 +51,10 @@ final class Testbed extends LanguageClients {
         write(locks, config("lasting", "Mutex", LONG_TIMEOUT));
         write(locks, config("pairs", "Mutex", lease).put("holders", 2));
         write(locks, config("delayed", "Mutex", lease).put("lockDelay", "12s"));
+        write(
+                locks,
+                config("limited", "Mutex", lease)
+                        .put("maxHold", lease.plusSeconds(1).toSeconds() + "s"));
         a = sidecar(folder, "a", lease, optionsOfA);
         b = sidecar(folder, "b", lease, List.of());
         for (var driver : drivers.entrySet()) {
