@@ -11,6 +11,10 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
 import java.util.Random;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import org.awaitility.Awaitility;
 import org.junit.jupiter.api.Test;
 
 /** Further scenarios without faults. They run only with the current clients and sidecar, and in memory. */
@@ -111,6 +115,54 @@ interface CurrentClientsContract extends FaultlessContract {
                             .call("key", "lasting", "return", ZERO, each.name() + "-plain")
                             .result())
                     .isEqualTo("ok");
+        });
+    }
+
+    /** Some encoders write a space as a plus sign, so a raw one in a path is ambiguous. */
+    @Test
+    default void plusSignAndSpaceAreDifferentKeys() {
+        languages().run(each -> {
+            List<String> requests = new CopyOnWriteArrayList<>();
+            each.proxy().requestFilter = (head, body) -> {
+                requests.add(head.lines().findFirst().orElseThrow());
+                return body;
+            };
+            each.inB("keys", "hold", LONG_TIMEOUT, "a+b c").await("start", 1);
+
+            assertThat(each.inA("try", "return", ZERO, "a+b c").result()).isEqualTo("held");
+            assertThat(each.inA("try", "return", ZERO, "a b c").result()).isEqualTo("ok");
+            assertThat(each.inA("try", "return", ZERO, "a+b+c").result()).isEqualTo("ok");
+            assertThat(requests).isNotEmpty().noneMatch(request -> request.contains("+"));
+        });
+    }
+
+    /** The proxy shortens each request's wait, as the limit of five minutes does. */
+    @Test
+    default void laterRequestsOfACallSayHowLongItHasWaited() {
+        Pattern header = Pattern.compile("(?i)holdfast-waited-ms: (\\d+)\r\n");
+        languages().run(each -> {
+            for (String kind : KEY_KINDS) {
+                Call holder = each.inB("key", "hold", LONG_TIMEOUT, "awaited");
+                holder.await("start", 1);
+                List<Long> waited = new CopyOnWriteArrayList<>();
+                each.proxy().requestFilter = (head, body) -> {
+                    if (head.contains("/acquire")) {
+                        Matcher value = header.matcher(head);
+                        waited.add(value.find() ? Long.parseLong(value.group(1)) : -1);
+                    }
+                    return body.replaceAll("\"wait\": ?\"[^\"]*\"", "\"wait\":\"200ms\"");
+                };
+                long begun = System.currentTimeMillis();
+
+                Call call = each.inA(kind, "return", LONG_TIMEOUT, "awaited", "other");
+                Awaitility.await().atMost(LONG_TIMEOUT).until(() -> waited.size() >= 3);
+                holder.cancel().result();
+
+                assertThat(call.result()).isEqualTo("ok");
+                assertThat(waited.get(0)).as("the first request has no header").isEqualTo(-1);
+                assertThat(waited.get(1)).isGreaterThan(150);
+                assertThat(waited.get(2)).isBetween(waited.get(1) + 150, System.currentTimeMillis() - begun);
+            }
         });
     }
 }

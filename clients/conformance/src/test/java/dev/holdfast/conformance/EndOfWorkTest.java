@@ -3,6 +3,7 @@ package dev.holdfast.conformance;
 import static dev.holdfast.conformance.LanguageClients.LONG_TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.holdfast.conformance.Driver.Call;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -45,6 +46,36 @@ class EndOfWorkTest extends Scenarios {
             Awaitility.await("the exit")
                     .atMost(LONG_TIMEOUT)
                     .until(() -> processes.stream().noneMatch(Driver::isAlive));
+        });
+    }
+
+    /** The work outlasts its validity, so its key must be renewed after the signal. */
+    @Test
+    void gracefulShutdownEndsLeadersAndWaitsButLetsWorkWithAKeyFinish() {
+        bed.run(each -> {
+            Driver process = each.startInA();
+            bed.injectRecoverableFault(() -> {});
+            List<Holder> holders =
+                    List.of(holder(each, process, "leader", "hold"), holder(each, process, "shards", "hold"));
+            each.inB("key", "hold", LONG_TIMEOUT, "taken").await("start", 1);
+            Call waiting = process.call("key", each.lock("key"), "return", LONG_TIMEOUT, "taken");
+            String behavior = "finish-" + LEASE.plusSeconds(2).toMillis();
+            Call job = process.call("once", each.lock("once"), behavior, LONG_TIMEOUT, "job");
+            job.await("start", 1);
+
+            process.signal("TERM");
+
+            holders.forEach(holder -> holder.await("stop"));
+            if (each.name().equals("node") || each.name().equals("asyncio")) {
+                waiting.cancel(); // These clients have no close, so their READMEs let a waiting call continue.
+            }
+            // A closed Java client throws its general exception.
+            assertThat(waiting.result()).isEqualTo(each.name().equals("java") ? "refused" : "cancelled");
+            assertThat(job.entries("stop")).isEmpty();
+            assertThat(job.result()).isEqualTo("ok");
+            assertThat(job.entries("start")).as("the job and its nested call").hasSize(2);
+            process.awaitExit();
+            assertThat(each.inB("once", "return", LONG_TIMEOUT, "job").result()).isEqualTo("done");
         });
     }
 
