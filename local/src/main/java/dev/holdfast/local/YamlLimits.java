@@ -24,6 +24,7 @@ final class YamlLimits {
     private static final int MAX_MEBIBYTES = 8;
     private static final int MAX_VALUES = 500_000;
     private static final int MAX_DEPTH = new LoaderOptions().getNestingDepthLimit();
+    private static final int MAX_DOCUMENT_LENGTH = new LoaderOptions().getCodePointLimit();
     /** A long text counts as several values, because each alias can copy it. */
     private static final int CHARACTERS_PER_VALUE = 100;
 
@@ -48,6 +49,11 @@ final class YamlLimits {
 
     /** Measures the file as if its aliases were expanded, without building any of its values. */
     void measure(YamlText file) throws UsageException {
+        // The parser checks a document's length only between tokens, and needs quadratic time to read a long one.
+        if (file.text().lines().anyMatch(line -> line.length() > MAX_DOCUMENT_LENGTH)) {
+            throw new UsageException(
+                    file.fileName() + ": a line exceeds the limit of " + MAX_DOCUMENT_LENGTH + " characters");
+        }
         var sizesByAnchor = new HashMap<@Nullable String, Size>();
         var open = new ArrayDeque<OpenCollection>();
         int depth = 0; // The deepest level that the innermost open collection has reached.

@@ -393,6 +393,7 @@ class DeclaredResourcesTest {
                 .collect(Collectors.joining("", "x0: &a0 x\n", ""));
         return List.of(
                 argumentSet("bytes", "# comment\n".repeat(900_000), "exceeds the limit of 8 MiB"),
+                argumentSet("one line", "x: " + "a".repeat(8_000_000), "a line exceeds the limit of 3145728"),
                 argumentSet("values", "x: [" + "a,".repeat(500_000) + "]", "exceeds the limit of 500000 values"),
                 argumentSet("doubling aliases", doubling, "*a16 expands the input past the limit of 500000 values"),
                 argumentSet(
