@@ -92,9 +92,8 @@ class LocalNodeRestartTest {
         Path executable = RedisProcess.executables().toList().getLast();
         Map<String, byte[]> files = new HashMap<>(
                 login.mountedFiles(namespace.list(StatefulSet.class).getFirst()));
-        files.compute(
-                "users.acl",
-                (_, users) -> (new String(users, UTF_8) + "user test on >test ~* &* +@all\n").getBytes(UTF_8));
+        String users = new String(files.getOrDefault("users.acl", new byte[0]), UTF_8);
+        files.put("users.acl", (users + "user test on >test ~* &* +@all\n").getBytes(UTF_8));
         for (int port : ports) {
             servers.add(new ConfiguredRedis(executable, files, port));
         }

@@ -32,6 +32,7 @@ class KeptKeysTest {
 
     private static final List<NodeStatus> ALL_VOTE = statuses(VOTING, VOTING, VOTING);
 
+    @SuppressWarnings("NullAway.Init") // Each test chooses its server.
     private RedisCluster cluster;
 
     @AfterEach
