@@ -87,7 +87,7 @@ class WaiterOrderTest {
             nodes.advance(MOMENT);
             lease.release();
             nodes.advance(MOMENT);
-            assertThat(next).as("waiter %d", results.indexOf(next)).isDone();
+            assertThat(next).isDone();
             lease = ((Acquisition.Acquired) next.join()).lease();
         }
     }

@@ -44,7 +44,7 @@ class ReadmeTest {
                     .toList();
             NodeSetAdmin.create(NodeSet.of("invoices", addresses.toArray(String[]::new)));
 
-            assertThat(run(programs.getFirst(), addresses)).matches("books the invoice with token [1-9]\\d*");
+            assertThat(run(programs.getFirst(), addresses)).matches("books with token [1-9]\\d*");
             assertThat(run(programs.getLast(), addresses)).matches("leads with token [1-9]\\d*\nhas stopped");
         }
     }

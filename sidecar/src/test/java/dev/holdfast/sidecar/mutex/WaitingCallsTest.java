@@ -106,12 +106,12 @@ class WaitingCallsTest {
         nodes.advance(LEASE.dividedBy(2));
 
         assertThat(impatient).isCompletedWithValueMatching(Outcome.Refused.class::isInstance);
-        for (CompletableFuture<Outcome> next : waiting) {
+        for (int i = 0; i < waiting.size(); i++) {
             holder.release(Optional.empty());
             nodes.advance(MOMENT);
-            holder = granted(next);
+            holder = granted(waiting.get(i));
             assertThat(holder.grantValidity().compareTo(Duration.ofSeconds(4)) < 0)
-                    .isEqualTo(waiting.indexOf(next) % 2 == 0);
+                    .isEqualTo(i % 2 == 0);
         }
     }
 
