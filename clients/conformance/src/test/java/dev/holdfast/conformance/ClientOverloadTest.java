@@ -251,7 +251,7 @@ class ClientOverloadTest extends Scenarios {
                 // More than 1,000 keys stay in demand. Otherwise the queued calls could use the reserved keys too.
                 calls(150, i -> call(each.b(), "key", "hold", LONGEST, each.name() + "-ahead" + i));
                 assertThatTrySucceeds(each);
-                Call nesting = each.b().call("key", "pairs", "nest", LONGEST, each.name());
+                Call nesting = each.b().call("key", "pairs", "finish-0", LONGEST, each.name());
                 assertThatTrySucceeds(each);
                 calls(350, i -> call(each.b(), "key", "hold", LONGEST, each.name() + "-behind" + i));
                 assertThatTrySucceeds(each);
