@@ -74,7 +74,7 @@ class DistributedLockAdapterTest {
                         "while held false false false",
                         "when free true",
                         "executed",
-                        "this thread does not hold report",
+                        "this thread does not hold key \"report\" of lock \"jobs\"",
                         "interrupted");
     }
 }
