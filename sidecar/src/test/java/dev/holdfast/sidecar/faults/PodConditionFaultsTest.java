@@ -102,6 +102,7 @@ class PodConditionFaultsTest {
     @Timeout(180)
     void keyIsReportedAsStuckAfterAMinuteUntilItIsRevoked() throws Exception {
         String onDemand = "False/OnDemand/format 8, acquires keys on demand";
+        awaitHeld();
         String holding = sidecar.acquireAsync("k", "{\"autoRenew\":true,\"wait\":\"20s\"}")
                 .join()
                 .body();
