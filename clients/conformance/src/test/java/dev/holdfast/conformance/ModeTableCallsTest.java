@@ -1,6 +1,5 @@
 package dev.holdfast.conformance;
 
-import io.vertx.core.json.JsonObject;
 import static dev.holdfast.conformance.LanguageClients.LONG_TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
@@ -16,6 +15,7 @@ import dev.holdfast.kit.ModeTable.Cell;
 import dev.holdfast.kit.ModeTable.Column;
 import dev.holdfast.redlock.redis.RedisCluster;
 import dev.holdfast.sidecar.faults.SidecarProcess;
+import io.vertx.core.json.JsonObject;
 import java.io.IOException;
 import java.io.InputStream;
 import java.net.URI;
@@ -194,7 +194,8 @@ class ModeTableCallsTest {
                             URI.create(pods.a.baseUrl() + path.replace("/revoke", "/acquire")))
                     .POST(BodyPublishers.ofString("{\"keys\": [" + key + "], \"wait\": \"30s\"}"))
                     .build();
-            long token = new JsonObject(http.send(acquire, BodyHandlers.ofString()).body()).getLong("fencingToken");
+            long token =
+                    new JsonObject(http.send(acquire, BodyHandlers.ofString()).body()).getLong("fencingToken");
             return "{\"key\": " + key + ", \"fencingToken\": " + token + "}";
         }
         if (cell.row().endsWith("several keys")) {

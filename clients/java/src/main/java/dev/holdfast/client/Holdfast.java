@@ -564,6 +564,7 @@ public final class Holdfast implements AutoCloseable {
     }
 
     /** Lets {@link #close} cancel an acquire request of this thread, unless the thread holds a key. */
+    @SuppressWarnings("UndefinedEquals") // The set compares the requests by identity, as intended.
     CompletableFuture<Response> cancelOnClose(CompletableFuture<Response> request) {
         if (!currentThreadHoldsAnyKey()) {
             requestsToCancelOnClose.add(request);

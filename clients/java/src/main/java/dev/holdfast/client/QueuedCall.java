@@ -170,15 +170,19 @@ final class QueuedCall {
         try (KeyQueue queue = joinQueue(QueueKind.PROBE, "")) {
             acquirePermitOrThrow(queue);
             try {
-                return nonWaitingAttempt.send();
+                return sendAndShareFailure(nonWaitingAttempt, queue);
             } finally {
                 queue.releasePermit();
             }
         }
     }
 
+    /** Waits behind calls that do not wait for a live holder. They may still take long, to take over from an overdue one. */
     private void acquirePermitOrThrow(KeyQueue queue) throws InterruptedException {
-        if (!queue.acquirePermit(Math.max(remainingNanos(retryTimeout), MIN_TIMEOUT_TO_GET_QUEUE_PERMIT.toNanos()))) {
+        long timeoutNanos = hasHardTimeout
+                ? Math.max(remainingNanos(retryTimeout), MIN_TIMEOUT_TO_GET_QUEUE_PERMIT.toNanos())
+                : Long.MAX_VALUE;
+        if (!queue.acquirePermit(timeoutNanos)) {
             throw PodKeyLimiter.overloadError();
         }
     }
@@ -244,11 +248,7 @@ final class QueuedCall {
     private Result makeFinalAttemptAfterQueueTimeout(KeyQueue finalQueue, AcquireAttempt attempt)
             throws InterruptedException {
         long waitEndedAtNanos = clock.nanoTime();
-        if (hasHardTimeout) {
-            acquirePermitOrThrow(finalQueue);
-        } else if (!finalQueue.acquirePermit(Long.MAX_VALUE)) {
-            throw PodKeyLimiter.overloadError();
-        }
+        acquirePermitOrThrow(finalQueue);
         try {
             TimestampedRefusal refusal = finalQueue.lastRefusal;
             if (refusal != null
@@ -262,22 +262,27 @@ final class QueuedCall {
         }
     }
 
-    /**
-     * Sends the call, and stores a refusal or a retryable failure in the queue, for later calls to share. If an earlier
-     * call found the sidecar unavailable after this call's retry timeout had passed, this throws the same error instead.
-     */
+    /** Sends the call, and stores a refusal or a retryable failure in the queue, for later calls to share. */
     private Result sendAndRecordOutcome(AcquireAttempt attempt, KeyQueue queue) throws InterruptedException {
+        Result result = sendAndShareFailure(() -> reserveKeyCapacityAndSend(attempt, callerHoldsOtherKey), queue);
+        if (result.refusal != null) {
+            queue.lastRefusal = result.refusal;
+        }
+        return result;
+    }
+
+    /**
+     * Sends a request, and stores a retryable failure in the queue. If an earlier call found the sidecar unavailable
+     * after this call's retry timeout had passed, this throws the same error instead.
+     */
+    private Result sendAndShareFailure(AcquireAttempt attempt, KeyQueue queue) throws InterruptedException {
         TimestampedFailure failure = queue.lastFailure;
         if (failure != null && failure.failedAtNanos() - startedAtNanos >= TimeUnit.NANOSECONDS.convert(retryTimeout)) {
             HoldfastException shared = failure.exception();
             throw new HoldfastException(String.valueOf(shared.getMessage()), shared.getCause());
         }
         try {
-            Result result = reserveKeyCapacityAndSend(attempt, callerHoldsOtherKey);
-            if (result.refusal != null) {
-                queue.lastRefusal = result.refusal;
-            }
-            return result;
+            return attempt.send();
         } catch (HoldfastException e) {
             if (e.getCause() instanceof IOException) {
                 queue.lastFailure = new TimestampedFailure(e, clock.nanoTime());

@@ -87,7 +87,7 @@ public record KeptKeysProgress(Map<String, Copy> copiesByNodeName) {
             return;
         }
         Optional<String> worst = awaitedNodes().stream()
-                .min(Comparator.comparing((String node) -> UNFINISHED_STATES.indexOf(stateOf(node)))
+                .min(Comparator.comparingInt((String node) -> UNFINISHED_STATES.indexOf(stateOf(node)))
                         .thenComparing(Comparator.naturalOrder()));
         if (worst.isPresent()) {
             addUnfinishedCopy(worst.get(), conditions);
