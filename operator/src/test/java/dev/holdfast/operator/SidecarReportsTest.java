@@ -12,6 +12,7 @@ import io.fabric8.kubernetes.api.model.Condition;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import org.junit.jupiter.api.AfterEach;
@@ -118,7 +119,7 @@ class SidecarReportsTest {
     }
 
     private String revision() {
-        return LockFile.revisionIn(Json.parseObject(namespace.configuration(LOCK)))
+        return LockFile.revisionIn(Json.parseObject(Objects.requireNonNull(namespace.configuration(LOCK))))
                 .orElseThrow();
     }
 
