@@ -125,7 +125,7 @@ final class KeyWait implements Contender.Listener {
 
     @Override
     public void onResult(Acquisition acquisition) {
-        if (acquisition instanceof Acquisition.Cancelled && outdated == started && !isWithdrawn) {
+        if (acquisition instanceof Acquisition.Cancelled && Objects.equals(outdated, started) && !isWithdrawn) {
             start();
             return;
         }
