@@ -33,10 +33,10 @@ func TestKeysAndKeySumTheWaitingCallsOfAllPods(t *testing.T) {
 	f.expectExactOutput("keys pay", 0, `
 pay: 1 key held; 2 of 2 pods answered
 
-  KEY        HELD BY  FOR    VALID FOR      TOKEN  SLOTS IN USE  WAITING
-  "b\u202e"  ?                                                   0, blocked for 9 s
-  k          pay-a    3 min  8 s            5      2 of 2        4, blocked for 2 min
-  k          pay-a    3 min  8 s (revoked)  6
+  KEY         HELD BY  FOR    VALID FOR      TOKEN  SLOTS IN USE  WAITING
+  $'b\u202e'  ?                                                   0, blocked for 9 s
+  k           pay-a    3 min  8 s            5      2 of 2        4, blocked for 2 min
+  k           pay-a    3 min  8 s (revoked)  6
 `+countingNote)
 	f.expectContains("keys pay -o jsonpath={.waiting[1].calls}", 0, "4")
 	f.expectContains("key pay k", 0, "Slots in use: 2 of 2\nWaiting calls: 4, blocked for 2 min\n"+countingNote)
@@ -76,9 +76,9 @@ func TestKeysNamesThePodsWhoseKeysAreMissing(t *testing.T) {
 	f.expectExactOutput("keys pay", 0, `
 pay: 2 keys held; 2 of 2 pods answered
 
-  KEY           HELD BY  FOR    VALID FOR  TOKEN             WAITING
-  "a\n\x1b[2J"  pay-b    2 s    0 s        5                 0
-  order-7       pay-a    2 min  8 s        1798017938355347  0
+  KEY            HELD BY  FOR    VALID FOR  TOKEN             WAITING
+  $'a\n\x1b[2J'  pay-b    2 s    0 s        5                 0
+  order-7        pay-a    2 min  8 s        1798017938355347  0
 `+countingNote)
 	f.expectExactOutput("keys pay -o name", 0, `
 "a\n\x1b[2J"
@@ -125,13 +125,13 @@ func TestKeyAsksTheNextPodIfOneFails(t *testing.T) {
 	held := `{"held":true,"holder":{"pod":"pay-a","since":"2027-01-01T11:57:00Z"},"fencingToken":17}`
 	f := newMock(t, "Mutex").on("forward pay-a", fakeSidecarFunc(t, func(_, _ string) (int, string) { return 503, `{"detail":"no\nquorum"}` }))
 	f.on("forward pay-b", sidecarWithKey(t, escaped, noLeases, held)).expectExactOutput("key pay -- -a/b?+", 0, `
--a/b?+: pay-a holds it, for 3 min, with token 17
+"-a/b?+": pay-a holds it, for 3 min, with token 17
 `+incomplete)
 	f.expectContains("key dlock pay -o yaml -- -a/b?+", 0, "fencingToken: 17")
 	f.on("forward pay-b", sidecarWithKey(t, escaped, noLeases, `{"slots":[`+held+`,{"holder":null},{"keptForMs":60000}]}`)).expectExactOutput("key pay -- -a/b?+", 0, `
--a/b?+, slot 0: pay-a holds it, for 3 min, with token 17
--a/b?+, slot 1: nobody holds it
--a/b?+, slot 2: nobody holds it, and nobody can for 60 s, because it was released with keepFor
+"-a/b?+", slot 0: pay-a holds it, for 3 min, with token 17
+"-a/b?+", slot 1: nobody holds it
+"-a/b?+", slot 2: nobody holds it, and nobody can for 60 s, because it was released with keepFor
 Slots in use: 1 of 3
 `+incomplete)
 	f.on("forward pay-b", badRequest("lost")).expectExactOutput("key pay -- -a/b?+", 1, `

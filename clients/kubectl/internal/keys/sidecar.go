@@ -92,10 +92,19 @@ func portForwardDeniedError(lock cluster.Lock) error {
 		"Ask for the rights get on pods and create on pods/portforward. The role edit has them, and view does not", lock.Metadata.Namespace)
 }
 
-// quoteKeyIfNeeded quotes a key with spaces, quotes or unprintable characters, which could be mistaken for another key.
+// quoteKeyIfNeeded returns a key as one word of Bash, so that it can be pasted into a command, and cannot be mistaken
+// for another key. Bash would cut the key at a NUL and so name a shorter key, so that escape is escaped again.
 func quoteKeyIfNeeded(key string) string {
-	if strings.ContainsFunc(key, func(r rune) bool { return r == ' ' || r == '"' || !unicode.IsPrint(r) }) {
-		return strconv.Quote(key)
+	isPlain := func(r rune) bool {
+		return unicode.IsLetter(r) || unicode.IsDigit(r) || strings.ContainsRune("-_.:/@+=,%", r)
 	}
-	return key
+	if !strings.ContainsFunc(key, func(r rune) bool { return !isPlain(r) }) {
+		return key
+	}
+	quoted := strconv.Quote(key)
+	if !strings.ContainsAny(quoted, "\\$`!") {
+		return quoted
+	}
+	// Bash reads Go's escapes inside $'...'.
+	return "$'" + strings.NewReplacer(`'`, `\'`, `\\`, `\\`, `\x00`, `\\x00`).Replace(quoted[1:len(quoted)-1]) + "'"
 }
