@@ -6,6 +6,7 @@ import static org.awaitility.Awaitility.await;
 import dev.holdfast.kit.CommandLine;
 import dev.holdfast.redlock.Acquisition;
 import dev.holdfast.redlock.Acquisition.Holder;
+import dev.holdfast.redlock.Contender;
 import dev.holdfast.redlock.Lock;
 import dev.holdfast.redlock.LockRecord;
 import dev.holdfast.redlock.NodeStatus;
@@ -19,6 +20,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
@@ -222,8 +224,31 @@ class ReleasedNodeDataTest {
                 .split(" ", -1);
     }
 
-    private Acquisition tryOnce(String key) throws InterruptedException {
-        return redlock.acquire(Lock.key(key, Duration.ofSeconds(30)), Duration.ZERO);
+    private Acquisition tryOnce(String key) {
+        return tryOnce(Lock.key(key, Duration.ofSeconds(30)));
+    }
+
+    /** Returns the outcome of one attempt. The stored holders are long overdue, so a call would wait to take over. */
+    private Acquisition tryOnce(Lock lock) {
+        CompletableFuture<Acquisition> first = new CompletableFuture<>();
+        CompletableFuture<Acquisition> last = new CompletableFuture<>();
+        Contender contender = redlock.contend(lock, Duration.ZERO, new Contender.Listener() {
+            @Override
+            public void onRefusal(Acquisition refusal) {
+                first.complete(refusal);
+            }
+
+            @Override
+            public void onResult(Acquisition result) {
+                first.complete(result);
+                last.complete(result);
+            }
+        });
+        contender.start();
+        Acquisition outcome = first.join();
+        contender.stopWaiting();
+        last.join(); // By then, the engine has cached what the contender has seen.
+        return outcome;
     }
 
     /** Otherwise it would wait for a quarantine of ten minutes. */
@@ -268,7 +293,7 @@ class ReleasedNodeDataTest {
         assertThat(held).isNotEmpty();
         for (String[] words : held) {
             Holder holder = new Holder(words[6].substring(words[6].indexOf('@') + 1), Long.parseLong(words[5]));
-            assertThat(redlock.acquire(Lock.named(words[1], Duration.ofSeconds(30)), Duration.ZERO))
+            assertThat(tryOnce(Lock.named(words[1], Duration.ofSeconds(30))))
                     .as(words[1])
                     .isInstanceOfSatisfying(
                             Acquisition.HeldByAnother.class,

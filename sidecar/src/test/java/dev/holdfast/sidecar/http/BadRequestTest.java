@@ -108,7 +108,7 @@ class BadRequestTest {
             POST /v1/locks/orders/acquire            | {"keys":[]}           | the request names 0 keys; allowed: 1 to 16
             POST /v1/locks/orders/acquire            | {"keys":[""]}         | the key is empty; name what you lock, such as the id of an order
             POST /v1/locks/orders/acquire            | {"keys":["\\ud800"]}  | the key is not UTF-8, because it contains half of a surrogate pair; send whole characters, or encode binary data as hexadecimal digits
-            POST /v1/locks/shared/acquire            | {"keys":["a"]}        | lock "shared" has 2 holders for each key; several keys at once need a lock with holders: 1
+            POST /v1/locks/shared/acquire            | {"keys":["a","b"]}    | lock "shared" has 2 holders for each key; several keys at once need a lock with holders: 1
             POST /v1/processes/a.b/polls             |                       | the id of the process is invalid; send a random id of 1 to 64 letters, digits, hyphens and underscores
             POST /v1/processes/a/polls               | {}                    | polls must be a list of objects with the fields lock, worker, fencingToken, ended
             POST /v1/processes/a/polls               | {"polls":[{}]}        | a poll has no lock; send for example {"polls":[{"lock":"payments","worker":"a1"}]}
@@ -148,7 +148,7 @@ class BadRequestTest {
 
     @Test
     void mistakeAboutAHeldLeaseIsExplained() throws IOException {
-        String acquire = "{\"keys\":[\"held\"],\"autoRenew\":true,\"wait\":\"20s\"}";
+        String acquire = "{\"keys\":[\"held\",\"other\"],\"autoRenew\":true,\"wait\":\"20s\"}";
         Response acquired = await().atMost(ofSeconds(30))
                 .until(() -> send(port, "POST /v1/locks/orders/acquire", "", acquire), it -> it.status() == 201);
         String lease = "/v1/leases/" + acquired.json().getString("leaseId");
