@@ -1,6 +1,9 @@
 package dev.holdfast.sidecar;
 
+import static com.tngtech.archunit.base.DescribedPredicate.not;
 import static com.tngtech.archunit.core.domain.JavaAccess.Predicates.target;
+import static com.tngtech.archunit.core.domain.JavaClass.Predicates.equivalentTo;
+import static com.tngtech.archunit.core.domain.JavaClass.Predicates.resideInAPackage;
 import static com.tngtech.archunit.core.domain.JavaClass.Predicates.type;
 import static com.tngtech.archunit.core.domain.properties.HasName.Predicates.name;
 import static com.tngtech.archunit.core.domain.properties.HasOwner.Predicates.With.owner;
@@ -14,6 +17,7 @@ import com.tngtech.archunit.junit.AnalyzeClasses;
 import com.tngtech.archunit.junit.ArchTest;
 import com.tngtech.archunit.lang.ArchRule;
 import dev.holdfast.contract.Start;
+import dev.holdfast.logging.VisibleText;
 import dev.holdfast.redlock.election.Election;
 import dev.holdfast.sidecar.config.SidecarConfig;
 import dev.holdfast.sidecar.pod.StartPolicy;
@@ -85,8 +89,9 @@ class ArchitectureTest {
             .resideInAPackage("io.prometheus..");
 
     @ArchTest
-    static final ArchRule NO_CODE_DEPENDS_ON_THE_LOG_PROVIDER =
-            noClasses().should().dependOnClassesThat().resideInAPackage("dev.holdfast.logging..");
+    static final ArchRule NO_CODE_DEPENDS_ON_THE_LOG_PROVIDER = noClasses()
+            .should()
+            .dependOnClassesThat(resideInAPackage("dev.holdfast.logging..").and(not(equivalentTo(VisibleText.class))));
 
     @ArchTest
     static final ArchRule RULES_AND_METRICS_DO_NOT_USE_VERTX = noClasses()

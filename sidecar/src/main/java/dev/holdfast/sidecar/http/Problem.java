@@ -1,5 +1,6 @@
 package dev.holdfast.sidecar.http;
 
+import dev.holdfast.logging.VisibleText;
 import io.vertx.core.http.HttpHeaders;
 import io.vertx.core.http.HttpServerResponse;
 import io.vertx.core.json.JsonObject;
@@ -35,7 +36,7 @@ record Problem(int status, String title, String detail, JsonObject extensions) {
                         .put("type", "about:blank")
                         .put("title", title)
                         .put("status", status)
-                        .put("detail", detail)
+                        .put("detail", VisibleText.escape(detail)) // It may repeat the request, and clients log it.
                         .mergeIn(extensions)
                         .toBuffer());
     }

@@ -102,6 +102,7 @@ class BadRequestTest {
             POST /v1/locks/orders/keys/a/acquire     | []                    | the body is not a JSON object, but []; send for example {"leaseDuration":"30s","wait":"5s"}
             POST /v1/locks/orders/keys/a/acquire     | {"requestId":7}       | requestId is 7; give a text in quotes
             POST /v1/locks/orders/keys/a/acquire     | {"requestId":"a b"}   | requestId is "a b"; use 1 to 64 letters, digits, '-' and '_'
+            POST /v1/locks/orders/keys/a/acquire     | {"waitFor":"a\\nb"}    | waitFor is "a\\nb"; allowed: vanished, overdue
             POST /v1/locks/orders/keys/a/acquire     | {"waitFor":"me"}      | waitFor is "me"; allowed: vanished, overdue
             POST /v1/locks/orders/keys/a/acquire     | {"waitFor":"overdue","wait":"1s"} | use either wait or waitFor, not both
             POST /v1/locks/orders/acquire            | {"keys":"a"}          | keys must be a list of texts, such as ["a","b"]
