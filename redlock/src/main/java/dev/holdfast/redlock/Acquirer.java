@@ -34,5 +34,5 @@ interface Acquirer {
      * @param startedAt when the wait began. Older observations of the lock do not identify its holder
      * @param arrivalWallMicros the caller's position in the lock's queue
      */
-    record Call(Lock lock, WaitMode waitMode, Tick startedAt, long arrivalWallMicros) {}
+    record LockCall(Lock lock, WaitMode waitMode, Tick startedAt, long arrivalWallMicros) {}
 }

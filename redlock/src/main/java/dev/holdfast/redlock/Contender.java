@@ -67,7 +67,7 @@ public final class Contender {
         this.startedAt = contenderContext.engine.now();
         this.savedLeaseResumption = null;
         long arrivalWallMicros = Math.max(0, environment.wallMicros() - MICROSECONDS.convert(waitedBefore));
-        Acquirer.Call call = new Acquirer.Call(lock, waitMode, startedAt, arrivalWallMicros);
+        Acquirer.LockCall call = new Acquirer.LockCall(lock, waitMode, startedAt, arrivalWallMicros);
         this.acquirer = lock.holders() > 1
                 ? new SlotSearch(contenderContext, call, new AcquirerListener(), callbacks)
                 : new SlotContender(

@@ -159,7 +159,7 @@ final class SlotContender implements Acquirer {
      */
     SlotContender(
             ContenderContext contenderContext,
-            Call call,
+            LockCall call,
             int slot,
             Listener listener,
             Serial listenerEvents,

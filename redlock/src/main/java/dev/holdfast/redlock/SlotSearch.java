@@ -44,7 +44,7 @@ final class SlotSearch implements Acquirer, SlotScanner.Reader, SlotWatchLimiter
 
     private final ContenderContext contenderContext;
     private final Engine engine;
-    private final Call call;
+    private final LockCall call;
     private final Listener listener;
     private final Serial listenerEvents;
     private final Serial slotEvents;
@@ -83,7 +83,7 @@ final class SlotSearch implements Acquirer, SlotScanner.Reader, SlotWatchLimiter
      *
      * @param callbacks runs the listener
      */
-    SlotSearch(ContenderContext contenderContext, Call call, Listener listener, Executor callbacks) {
+    SlotSearch(ContenderContext contenderContext, LockCall call, Listener listener, Executor callbacks) {
         this.contenderContext = contenderContext;
         this.engine = contenderContext.engine;
         this.call = call;
@@ -163,7 +163,7 @@ final class SlotSearch implements Acquirer, SlotScanner.Reader, SlotWatchLimiter
         return step == Step.FINISHED;
     }
 
-    private SlotContender addSlot(int index, Call slotCall, boolean isFromScan) {
+    private SlotContender addSlot(int index, LockCall slotCall, boolean isFromScan) {
         Slot slot = new Slot(index, slotCall, isFromScan);
         slots.add(slot);
         applyPriority.accept(slot.contender);
@@ -246,7 +246,7 @@ final class SlotSearch implements Acquirer, SlotScanner.Reader, SlotWatchLimiter
     private void tryNextSlot() {
         Integer next = slotsToTry.poll();
         if (next != null) {
-            addSlot(next, new Call(lock(), new WaitMode.NoWait(), engine.now(), 0), true)
+            addSlot(next, new LockCall(lock(), new WaitMode.NoWait(), engine.now(), 0), true)
                     .start(Duration.ZERO);
         } else if (step == Step.LAST_SEARCH) {
             finish(refusal);
@@ -330,7 +330,7 @@ final class SlotSearch implements Acquirer, SlotScanner.Reader, SlotWatchLimiter
         /** Whether the contender only makes an attempt on a slot that a scan has chosen. */
         private final boolean isFromScan;
 
-        Slot(int index, Call slotCall, boolean isFromScan) {
+        Slot(int index, LockCall slotCall, boolean isFromScan) {
             this.index = index;
             this.isFromScan = isFromScan;
             this.contender = new SlotContender(contenderContext, slotCall, index, this, slotEvents, engine::run);

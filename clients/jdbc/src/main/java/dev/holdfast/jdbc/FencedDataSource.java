@@ -153,8 +153,7 @@ public final class FencedDataSource implements DataSource {
         ThreadFences fences = storeTokens(added, outer);
         // A lease may have ended during the wait for a connection or for the token's row. Its token can still be the
         // newest in the database, so the work would run beside that of the next holder. A commit needs no such check:
-        // it
-        // precedes the next holder's first read, and a rollback would only lose the record of finished work.
+        // it precedes the next holder's first read, and a rollback would only lose the record of finished work.
         for (PendingFence each : added) {
             if (!each.isLockHeld().getAsBoolean()) {
                 throw StaleTokenException.ofEndedLease(each.fence());

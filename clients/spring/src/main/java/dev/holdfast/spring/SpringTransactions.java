@@ -11,7 +11,8 @@ import java.util.concurrent.ConcurrentHashMap;
 import org.springframework.beans.factory.config.BeanPostProcessor;
 
 /**
- * Shows Spring's transactions to each {@link Holdfast} bean, so that no key ends before a commit. It also reloads the JPA
+ * Shows Spring's transactions to each {@link Holdfast} bean, so that no key ends before a commit: work must begin its
+ * transaction inside the key, and a lease is released after the transaction. It also reloads the JPA
  * entities that a thread has read before it acquired a key. Thread-safe.
  */
 final class SpringTransactions implements BeanPostProcessor, ThreadTransactions {

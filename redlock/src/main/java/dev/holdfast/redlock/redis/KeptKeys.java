@@ -133,7 +133,7 @@ public final class KeptKeys {
 
     private Copy copyInto(int node, NodeConnection connection) {
         Map<String, String> info = Handshake.parseInfo(connection.info());
-        Target target = new Target(node, connection, info.getOrDefault("run_id", ""));
+        Recipient target = new Recipient(node, connection, info.getOrDefault("run_id", ""));
         Optional<RuntimeException> failure = Optional.empty();
         try {
             target.advance();
@@ -148,14 +148,14 @@ public final class KeptKeys {
     }
 
     /** One time slice of the copy into one node. */
-    private final class Target {
+    private final class Recipient {
         private final int node;
         private final NodeConnection connection;
         private final CopyProgress stored;
         private CopyProgress progress;
         private String sourceFailure = "";
 
-        Target(int node, NodeConnection connection, String runId) {
+        Recipient(int node, NodeConnection connection, String runId) {
             this.node = node;
             this.connection = connection;
             List<?> records = (List<?>) connection.call(command(

@@ -182,7 +182,7 @@ final class MutexRoutes {
             boolean hasKeysInBody) {
         Caller caller = id.map(known -> new Caller(Caller.Kind.REQUEST, known.toHex()))
                 .orElse(Caller.IDENTIFIED_BY_LEASE_ID_ONLY);
-        Mutex.Request request = parseRequest(
+        Mutex.KeyRequest request = parseRequest(
                 call, body, mutex, body.optionalBoolean("autoRenew").orElse(false), caller);
         if (call.cancelsEarlierAcquire()) {
             handleCancel(call, mutex, request.options(), id);
@@ -221,15 +221,15 @@ final class MutexRoutes {
             Call call,
             Mutex mutex,
             List<Key> keys,
-            Mutex.Request request,
+            Mutex.KeyRequest request,
             Optional<CallerDigest> id,
             Tick requestedAt,
             boolean hasKeysInBody) {}
 
-    private static Mutex.Request parseRequest(
+    private static Mutex.KeyRequest parseRequest(
             Call call, RequestParams params, Mutex mutex, boolean autoRenew, Caller caller) {
         Optional<Duration> leaseDuration = params.leaseDuration(mutex.maxLeaseDuration());
-        return new Mutex.Request(
+        return new Mutex.KeyRequest(
                 new AcquireOptions(leaseDuration.orElse(mutex.leaseDuration()), parseWait(params), autoRenew),
                 caller,
                 call.waitedBefore(),
@@ -343,7 +343,7 @@ final class MutexRoutes {
         hold(call, mutex, keyFromPath(call), parseRequest(call, query, mutex, true, Caller.STREAM));
     }
 
-    private static void hold(Call call, Mutex mutex, Key key, Mutex.Request request) {
+    private static void hold(Call call, Mutex mutex, Key key, Mutex.KeyRequest request) {
         if (call.tryReserveWaitingCallCapacity()) {
             handleOutcome(
                     call,

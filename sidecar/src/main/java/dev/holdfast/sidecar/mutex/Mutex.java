@@ -163,11 +163,11 @@ public final class Mutex {
      * @throws BadRequestException if the lease is too short or too long. The message says what is allowed
      */
     public CompletableFuture<Outcome> acquire(Key key, AcquireOptions options, Caller caller) {
-        return acquire(key, new Request(options, caller, Duration.ZERO, false));
+        return acquire(key, new KeyRequest(options, caller, Duration.ZERO, false));
     }
 
     /** Like {@link #acquire(Key, AcquireOptions, Caller)}, for a request that may continue an earlier one. */
-    public CompletableFuture<Outcome> acquire(Key key, Request request) {
+    public CompletableFuture<Outcome> acquire(Key key, KeyRequest request) {
         AcquireOptions options = request.options();
         boolean spansLeases = request.caller().kind() == Caller.Kind.OWNER
                 && options.leaseDuration().compareTo(maxLeaseDuration) > 0;
@@ -209,7 +209,7 @@ public final class Mutex {
      * @throws BadRequestException if there are several keys and the lock allows several holders, or if the lease
      *     duration or the number of keys is out of range. The message says what is allowed
      */
-    public CompletableFuture<Outcome> acquireAll(List<Key> keys, Request request) {
+    public CompletableFuture<Outcome> acquireAll(List<Key> keys, KeyRequest request) {
         List<Key> ordered = KeyGroup.inAcquisitionOrder(keys);
         int maxHolders = ordered.size() == 1 ? Lock.MOST_HOLDERS : 1;
         SequencedMap<Key, Lock> locks = new LinkedHashMap<>();
@@ -237,7 +237,8 @@ public final class Mutex {
      *
      * @param maxHolders how many slots the call may use, whatever the lock allows
      */
-    private KeyWait newKeyWait(Key key, Request request, Tick startedAt, int maxHolders, Contender.Listener listener) {
+    private KeyWait newKeyWait(
+            Key key, KeyRequest request, Tick startedAt, int maxHolders, Contender.Listener listener) {
         Supplier<Lock> currentLock = () -> {
             Lock keyLock = engineLockFor(key, Collections.min(List.of(leaseDurationOf(request), maxLeaseDuration)));
             return keyLock.holders() > maxHolders ? keyLock.withHolders(maxHolders) : keyLock;
@@ -246,14 +247,14 @@ public final class Mutex {
         return new KeyWait(redlock, waitingCalls, key, currentLock, timing, listener);
     }
 
-    private Duration leaseDurationOf(Request request) {
+    private Duration leaseDurationOf(KeyRequest request) {
         return request.usesDefaultLeaseDuration()
                 ? lock.leaseDuration()
                 : request.options().leaseDuration();
     }
 
     /** Wraps a newly acquired engine lease, saves and registers it, and starts its deadline timer. */
-    private KeyLease registerLease(Key key, Request request, Optional<KeyResumeState.GroupRef> group, Lease lease) {
+    private KeyLease registerLease(Key key, KeyRequest request, Optional<KeyResumeState.GroupRef> group, Lease lease) {
         KeyResumeState state =
                 keyLeaseRegistry.newResumeState(request.options(), request.caller(), leaseDurationOf(request), group);
         KeyLease held = new KeyLease(lock, this::maxLeaseDuration, key, state, lease, keyLeaseRegistry);
@@ -378,7 +379,7 @@ public final class Mutex {
      * @param waitedBefore how long the caller has been waiting in earlier requests, whose place in the queue it gets
      * @param usesDefaultLeaseDuration whether the lease duration is the lock's, and so changes with it during the wait
      */
-    public record Request(
+    public record KeyRequest(
             AcquireOptions options, Caller caller, Duration waitedBefore, boolean usesDefaultLeaseDuration) {}
 
     /** The result of a request to acquire one or several keys. */

@@ -207,7 +207,7 @@ class ResumedKeysTest {
     private KeyGroup acquireAll(AcquireOptions acquireOptions, String... keys) {
         Outcome outcome = mutex.acquireAll(
                         Stream.of(keys).map(Key::new).toList(),
-                        new Mutex.Request(acquireOptions, Caller.IDENTIFIED_BY_LEASE_ID_ONLY, Duration.ZERO, false))
+                        new Mutex.KeyRequest(acquireOptions, Caller.IDENTIFIED_BY_LEASE_ID_ONLY, Duration.ZERO, false))
                 .join();
         assertThat(outcome).isInstanceOf(Outcome.Acquired.class);
         KeyGroup group = (KeyGroup) ((Outcome.Acquired) outcome).lease();

@@ -42,7 +42,7 @@ class WaitingCallsTest {
         }
 
         CompletableFuture<Outcome> ask(Duration wait, String... keys) {
-            Mutex.Request request = new Mutex.Request(
+            Mutex.KeyRequest request = new Mutex.KeyRequest(
                     new AcquireOptions(LEASE, wait, true), Caller.IDENTIFIED_BY_LEASE_ID_ONLY, Duration.ZERO, true);
             CompletableFuture<Outcome> outcome = keys.length == 0
                     ? mutex.acquire(KEY, request)
