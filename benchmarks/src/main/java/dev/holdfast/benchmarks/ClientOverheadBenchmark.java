@@ -129,7 +129,7 @@ record ClientOverheadBenchmark(Contestants allContestants, Path home) implements
     /** Both are times, so that all ratios read alike. The second is NaN for a call that has only one caller. */
     private record Sample(double p50, double secondsPerPair) {}
 
-    private record Session(PairLoop loop, ClientVariant.Call call) implements AutoCloseable {
+    private record Session(PairLoop loop, ClientVariant.CallKind call) implements AutoCloseable {
         Sample measure() throws Exception {
             return new Sample(
                     Statistics.p50Of(loop.latencies(ROUND_DURATION)) / 1e6,

@@ -5,19 +5,19 @@ package dev.holdfast.benchmarks;
  * name of its variant as the first argument.
  */
 enum ClientVariant {
-    CLIENT(Call.ONE_KEY),
-    BARE_HTTP(Call.ONE_KEY),
-    LIBRARY(Call.ONE_KEY),
-    AUTO_PIPELINED(Call.ONE_KEY),
-    CLIENT_KEYS(Call.KEYS),
-    LIBRARY_KEYS(Call.KEYS),
-    CLIENT_ONCE(Call.ONCE),
-    CLIENT_LAST_SLOT(Call.LAST_SLOT),
-    LIBRARY_LAST_SLOT(Call.LAST_SLOT),
-    CLIENT_REFUSAL(Call.REFUSAL),
-    LIBRARY_REFUSAL(Call.REFUSAL);
+    CLIENT(CallKind.ONE_KEY),
+    BARE_HTTP(CallKind.ONE_KEY),
+    LIBRARY(CallKind.ONE_KEY),
+    AUTO_PIPELINED(CallKind.ONE_KEY),
+    CLIENT_KEYS(CallKind.KEYS),
+    LIBRARY_KEYS(CallKind.KEYS),
+    CLIENT_ONCE(CallKind.ONCE),
+    CLIENT_LAST_SLOT(CallKind.LAST_SLOT),
+    LIBRARY_LAST_SLOT(CallKind.LAST_SLOT),
+    CLIENT_REFUSAL(CallKind.REFUSAL),
+    LIBRARY_REFUSAL(CallKind.REFUSAL);
 
-    enum Call {
+    enum CallKind {
         ONE_KEY("one key"),
         KEYS("4 keys"),
         ONCE("`once`"),
@@ -26,7 +26,7 @@ enum ClientVariant {
 
         final String title;
 
-        Call(String title) {
+        CallKind(String title) {
             this.title = title;
         }
 
@@ -36,9 +36,9 @@ enum ClientVariant {
         }
     }
 
-    final Call call;
+    final CallKind call;
 
-    ClientVariant(Call call) {
+    ClientVariant(CallKind call) {
         this.call = call;
     }
 

@@ -16,7 +16,7 @@ final class JavaClients {
     private JavaClients() {}
 
     /** The client releases a key when the work ends, so {@link #acquireFreeLock} makes the whole call. */
-    record Client(Holdfast holdfast, ClientVariant.Call call) implements LockClient {
+    record Client(Holdfast holdfast, ClientVariant.CallKind call) implements LockClient {
         @Override
         public HeldLock acquireFreeLock(String key) throws InterruptedException {
             var hasRun = switch (call) {
@@ -32,7 +32,7 @@ final class JavaClients {
                 case LAST_SLOT -> holdfast.tryWithKey(MeasuredSidecar.SEMAPHORE, "nearly-full", _ -> {});
                 case REFUSAL -> holdfast.tryWithKey(MeasuredSidecar.SEMAPHORE, "full", _ -> {});
             };
-            if (hasRun == (call == ClientVariant.Call.REFUSAL)) {
+            if (hasRun == (call == ClientVariant.CallKind.REFUSAL)) {
                 throw new IllegalStateException(call + " has returned " + hasRun);
             }
             return () -> {};
