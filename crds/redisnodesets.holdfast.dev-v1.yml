@@ -203,9 +203,9 @@ spec:
                     - message: "a name has at most 317 characters"
                       rule: "self.all(name, size(name) <= 317)"
                   tls:
-                    default: "Disabled"
                     description: "Whether connections to the Redis nodes use TLS:\
-                      \ Enabled or Disabled."
+                      \ Enabled or Disabled. Absent means Disabled. A new set must\
+                      \ have this field if an operator runs one of its Redis nodes."
                     enum:
                     - "Disabled"
                     - "Enabled"
@@ -226,10 +226,17 @@ spec:
                     \ name a Secret with username and password"
                   rule: "has(self.credentialsSecret) || !(has(self.nodes) && self.nodes.exists(n,\
                     \ self.nodes[n].run))"
+                - message: "a Redis node with run: true is open to other networks;\
+                    \ set external.tls: Enabled, and add ca.crt and ca.key to credentialsSecret.\
+                    \ To restore or join a set without TLS, set external.tls: Disabled"
+                  optionalOldSelf: true
+                  rule: "oldSelf.hasValue() || has(self.tls) || !(has(self.nodes)\
+                    \ && self.nodes.exists(n, self.nodes[n].run))"
                 - message: "tls never changes if the operator runs a Redis node; make\
                     \ a new node set"
-                  rule: "(self.tls in ['Enabled', 'On']) == (oldSelf.tls in ['Enabled',\
-                    \ 'On']) || !(has(self.nodes) && self.nodes.exists(n, self.nodes[n].run))"
+                  rule: "(has(self.tls) && self.tls in ['Enabled', 'On']) == (has(oldSelf.tls)\
+                    \ && oldSelf.tls in ['Enabled', 'On']) || !(has(self.nodes) &&\
+                    \ self.nodes.exists(n, self.nodes[n].run))"
                 - message: "clusters cannot be added or removed, because a shared\
                     \ set has other keys; make a new node set"
                   rule: "has(self.clusters) == has(oldSelf.clusters)"

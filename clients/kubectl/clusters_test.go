@@ -79,7 +79,7 @@ func TestWhatEndangersASharedLockIsNamed(t *testing.T) {
 
 func TestCheckOfNodesThatOperatorsRun(t *testing.T) {
 	set := withJSONReplacements(nodeSetList(object{"type": "LocalNodeReady", "status": "True", "message": "Redis node dub does not answer"}), `"status":{`,
-		`"spec":{"storage":{},"external":{"clusters":["fra","dub"],"nodes":{"ams":{"run":true},"dub":{"run":true},"fra":{"run":true}}}},"status":{`)
+		`"spec":{"storage":{},"external":{"clusters":["fra","dub"],"nodes":{"ams":{"run":true},"dub":{"run":true},"fra":{"run":true}},"tls":"Enabled"}},"status":{`)
 	f := newMock(t, passive)
 	f.on("list redisnodesets*", set)
 	assertRun(t, "check", 0, "ok  nodes     all Redis nodes vote")
@@ -89,6 +89,26 @@ func TestCheckOfNodesThatOperatorsRun(t *testing.T) {
 	}
 	f.on("list redisnodesets*", withJSONReplacements(set, `"True","type":"LocalNodeReady"`, `"False","type":"LocalNodeReady"`))
 	assertRun(t, "check", 1, ": Redis node dub does not answer")
+}
+
+func TestCheckFailsForARedisNodeThatIsOpenWithoutTLS(t *testing.T) {
+	for external, isOpen := range map[string]bool{
+		`{"nodes":{"dub":{"run":true}}}`:                           true,
+		`{"nodes":{"dub":{"run":true}},"tls":"Off"}`:               true,
+		`{"nodes":{"ams":{},"dub":{"run":true}},"tls":"Disabled"}`: true,
+		`{"nodes":{"dub":{"run":true}},"tls":"On"}`:                false,
+		`{"nodes":{"dub":{"run":true}},"tls":"Enabled"}`:           false,
+		`{"nodes":{"dub":{"run":false}}}`:                          false,
+	} {
+		// The set's own field tls does not apply to these nodes.
+		spec := `"spec":{"tls":"Enabled","external":` + external + `},"status":{`
+		newMock(t, passive).on("list redisnodesets*", withJSONReplacements(nodeSetList(), `"status":{`, spec))
+		if isOpen {
+			assertRun(t, "check", 1, "are open to other networks without TLS")
+		} else {
+			assertRun(t, "check", 0, "ok  nodes     all Redis nodes vote")
+		}
+	}
 }
 
 // lockWithHandOverRequest returns a lock with a hand-over annotation, and with the operator's status for a request.

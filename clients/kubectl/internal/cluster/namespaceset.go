@@ -33,8 +33,6 @@ func (d Deployment) PerNamespaceSetTemplate() (set NodeSet, isKnown bool) {
 // The comparison applies the CRD's defaults, because wanted comes from PerNamespaceSetTemplate and lacks them.
 func (s NodeSet) FieldsDifferingFrom(wanted NodeSet) []string {
 	has, wants := s.Spec, wanted.Spec
-	// Stored node sets may spell the values of tls "On" and "Off".
-	usesTLS := func(value string) bool { return value == "Enabled" || value == "On" }
 	hasBudget := func(value *bool) bool { return value == nil || *value }
 	lease := func(text string) time.Duration {
 		duration, _ := time.ParseDuration(cmp.Or(text, "1m"))

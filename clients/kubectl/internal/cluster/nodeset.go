@@ -14,6 +14,7 @@ type NodeSet struct {
 		External                  struct {
 			Clusters []string
 			Durable  bool
+			TLS      string
 			Nodes    map[string]struct{ Run bool }
 		}
 	}
@@ -57,6 +58,20 @@ func (s NodeSet) IsDurable() bool {
 	}
 	return external.Durable || s.Spec.Storage != nil && runsAll
 }
+
+// IsOpenWithoutTLS reports whether an operator runs one of the set's Redis nodes for several clusters, without TLS.
+// Such a node accepts connections from every address.
+func (s NodeSet) IsOpenWithoutTLS() bool {
+	for _, node := range s.Spec.External.Nodes {
+		if node.Run {
+			return !usesTLS(s.Spec.External.TLS)
+		}
+	}
+	return false
+}
+
+// usesTLS interprets a value of the field tls, which stored node sets may spell "On" and "Off".
+func usesTLS(value string) bool { return value == "Enabled" || value == "On" }
 
 // IsUsedBy reports whether the lock uses this node set.
 func (s NodeSet) IsUsedBy(lock Lock) bool {

@@ -31,6 +31,10 @@ func (r *Report) checkNodeSet(set cluster.NodeSet) {
 	if why := describeNonVotingRedisNodes(set); why != "" {
 		r.findingByNodeSet[set.String()] = r.addNodeSetFinding(Fault, set, why)
 	}
+	if set.IsOpenWithoutTLS() {
+		f := r.addNodeSetFinding(Fault, set, "its Redis nodes are open to other networks without TLS, so their password travels unencrypted")
+		f.NextStep = "Make a new set with external.tls: Enabled and a new password, and move the locks to it; see docs/clusters.md"
+	}
 	if len(set.Spec.External.Clusters) > 0 && !set.IsDurable() {
 		f := r.addNodeSetFinding(Remark, set, "the node set is not durable, so while a cluster is lost, one restart of another Redis node can stop all its locks")
 		f.NextStep = "Make a new set with external.durable: true, or with storage if operators run all Redis nodes; see docs/clusters.md"

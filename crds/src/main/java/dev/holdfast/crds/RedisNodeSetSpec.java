@@ -388,8 +388,16 @@ public record RedisNodeSetSpec(
             value = "has(self.credentialsSecret) || !" + External.OPERATOR_RUNS_ANY_NODE_CEL,
             message =
                     "a Redis node that the operator runs needs credentialsSecret; name a Secret with username and password")
+    // The field tls has no default, because this rule could not tell a default from the user's choice.
     @ValidationRule(
-            value = "(self.tls in ['Enabled', 'On']) == (oldSelf.tls in ['Enabled', 'On']) || !"
+            value = "oldSelf.hasValue() || has(self.tls) || !" + External.OPERATOR_RUNS_ANY_NODE_CEL,
+            optionalOldSelf = true,
+            message =
+                    "a Redis node with run: true is open to other networks; set external.tls: Enabled, and add ca.crt"
+                            + " and ca.key to credentialsSecret. To restore or join a set without TLS, set external.tls: Disabled")
+    @ValidationRule(
+            value = "(has(self.tls) && self.tls in ['Enabled', 'On'])"
+                    + " == (has(oldSelf.tls) && oldSelf.tls in ['Enabled', 'On']) || !"
                     + External.OPERATOR_RUNS_ANY_NODE_CEL,
             message = "tls never changes if the operator runs a Redis node; make a new node set")
     @ValidationRule(
@@ -445,7 +453,8 @@ public record RedisNodeSetSpec(
             @Nullable
             String credentialsSecret,
 
-            @JsonPropertyDescription(TLS_DESCRIPTION) @Default("Disabled")
+            @JsonPropertyDescription(TLS_DESCRIPTION + " Absent means Disabled. A new set must have this field if an"
+                    + " operator runs one of its Redis nodes.")
             Tls tls,
 
             @JsonPropertyDescription(

@@ -370,6 +370,9 @@ class CrdRulesTest {
                     external: {$, nodes: {fra: {address: a:1, serviceType: NodePort}}} | add run: true
                     external: {$, nodes: {fra: {address: a:1, serviceAnnotations: {a: b}}}} | add run: true
                     external: {clusters: [fra], nodes: {fra: {address: a:1, run: true}}} | needs credentialsSecret
+                    external: {$, nodes: {fra: {address: a:1, run: true}}} | set external.tls: Enabled
+                    external: {$, nodes: {a: {address: a:1}, b: {address: b:1}, c: {address: c:1, run: true}}} | set external.tls: Enabled
+                    {tls: Enabled, external: {$, nodes: {fra: {address: a:1, run: true, serviceType: NodePort}}}} | set external.tls: Enabled
                     external: {$, durable: true, nodes: {fra: {address: a:1, run: true}}} | add storage, or remove external.durable
                     {storage: {size: 1Gi}, external: {$, nodes: {fra: {address: a:1}}}} | remove storage
                     {storage: {size: 1Gi}, external: {$, durable: false, nodes: {fra: {address: a:1, run: true}}}} | are durable; remove external.durable
@@ -387,9 +390,11 @@ class CrdRulesTest {
                     nodes: {fra: {address: a:1}} | nodes: {dub: {address: a:1}} | the names of Redis nodes never change
                     nodes: {fra: {address: a:1}} | nodes: {fra: {address: a:1}, g: {address: b:1}, h: {address: c:1}} | the names of Redis nodes never change
                     nodes: {fra: {address: a:1}} | nodes: {fra: {address: b:1}} | an address never changes
-                    nodes: {fra: {address: a:1}} | nodes: {fra: {address: a:1, run: true}} | run never changes
-                    nodes: {fra: {address: a:1, run: true}} | nodes: {fra: {address: a:1}} | run never changes
-                    nodes: {fra: {address: a:1, run: true}} | tls: Enabled, nodes: {fra: {address: a:1, run: true}} | tls never changes
+                    tls: Enabled, nodes: {fra: {address: a:1}} | tls: Enabled, nodes: {fra: {address: a:1, run: true}} | run never changes
+                    tls: Enabled, nodes: {fra: {address: a:1, run: true}} | tls: Enabled, nodes: {fra: {address: a:1}} | run never changes
+                    tls: Disabled, nodes: {fra: {address: a:1, run: true}} | tls: Enabled, nodes: {fra: {address: a:1, run: true}} | tls never changes
+                    tls: "Off", nodes: {fra: {address: a:1, run: true}} | tls: Enabled, nodes: {fra: {address: a:1, run: true}} | tls never changes
+                    tls: Enabled, nodes: {fra: {address: a:1, run: true}} | tls: Disabled, nodes: {fra: {address: a:1, run: true}} | tls never changes
                     endpoints: [a:1] | nodes: {fra: {address: a:1}} | cannot replace each other
                     endpoints: [a:1] | endpoints: [a:1], durable: true | durable never changes
                     endpoints: [a:1], durable: true | endpoints: [a:1] | durable never changes
@@ -420,7 +425,7 @@ class CrdRulesTest {
     @Test
     void nodesHaveTheOrderOfTheirNamesAndTheirServicesMayChange(KubernetesClient client) {
         String spec = """
-                {maxLeaseDuration: 15s, storage: {size: 1Gi}, external: {clusters: [%s], credentialsSecret: login, nodes: {
+                {maxLeaseDuration: 15s, storage: {size: 1Gi}, external: {clusters: [%s], credentialsSecret: login, tls: Enabled, nodes: {
                   fra: {address: "[fd00::1]:6379", run: true%s}, dub: {address: "10.0.0.1:1", run: true}, ams: {address: a:1}}}}\
                 """;
         apply(client, "RedisNodeSet", "named", spec.formatted("fra, dub", ""));

@@ -99,7 +99,7 @@ class ReadableCredentialsTest {
     }
 
     private static String run(String image, String secret) {
-        return "{image: %s, external: {clusters: [fra], nodes: {fra: {address: 'a:1', run: true}}, credentialsSecret: %s}}"
+        return "{image: %s, external: {clusters: [fra], nodes: {fra: {address: 'a:1', run: true}}, tls: Enabled, credentialsSecret: %s}}"
                 .formatted(image, secret);
     }
 

@@ -41,11 +41,6 @@ class StoredOffTest {
             spec: {%1$s}
             ---
             apiVersion: holdfast.dev/v1alpha1
-            kind: RedisNodeSet
-            metadata: {name: shared}
-            spec: {external: {clusters: [fra], credentialsSecret: login, nodes: {fra: {address: "a:1", run: true}}, %1$s}}
-            ---
-            apiVersion: holdfast.dev/v1alpha1
             kind: DistributedLock
             metadata: {name: payments}
             spec: {nodeSet: default, exposure: {%2$s}}
@@ -97,19 +92,19 @@ class StoredOffTest {
                                 .size()
                         == 3);
         List<Object> before = redisNodesAndFile();
-        assertThat(storedSpellings()).containsExactly("Off", "Off", "Off");
+        assertThat(storedSpellings()).containsExactly("Off", "Off");
 
         setDefaults("Disabled");
         send(command);
 
-        assertThat(storedSpellings()).containsExactly(afterUpgrade, afterUpgrade, afterUpgrade);
+        assertThat(storedSpellings()).containsExactly(afterUpgrade, afterUpgrade);
         awaitReconciliation();
         assertThat(redisNodesAndFile()).isEqualTo(before);
 
         setDefaults("Off");
         send(command);
 
-        assertThat(storedSpellings()).containsExactly("Off", "Off", "Off");
+        assertThat(storedSpellings()).containsExactly("Off", "Off");
         awaitReconciliation();
         assertThat(redisNodesAndFile()).isEqualTo(before);
     }
@@ -127,8 +122,6 @@ class StoredOffTest {
     private List<String> storedSpellings() throws IOException {
         return List.of(
                 kubectl("get redisnodeset default -o jsonpath={.spec.tls}").strip(),
-                kubectl("get redisnodeset shared -o jsonpath={.spec.external.tls}")
-                        .strip(),
                 kubectl("get distributedlock payments -o jsonpath={.spec.exposure.readinessGate}")
                         .strip());
     }
@@ -158,7 +151,7 @@ class StoredOffTest {
 
     private void setDefaults(String value) throws IOException {
         Map.of(
-                        "redisnodesets", List.of("tls", "external/properties/tls"),
+                        "redisnodesets", List.of("tls"),
                         "distributedlocks", List.of("exposure/properties/readinessGate"))
                 .forEach((plural, fields) -> fields.forEach(field -> server.client()
                         .apiextensions()
