@@ -6,6 +6,7 @@ import dev.holdfast.redlock.Members.Member;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.BitSet;
+import java.util.Optional;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -14,7 +15,7 @@ import org.jspecify.annotations.Nullable;
  * One acquisition of a lock as the Redis nodes know it, from the first acquire request to the release. It has an
  * attempt id that is never reused, the sequence number of its last request, and each node's last acknowledgement. It
  * builds the requests, and releases the lock. A successful {@link Attempt} passes it on to the lease. Outside of engine
- * tasks, call only the read-only methods and {@link #setMinSuccessorReservationMillis}.
+ * tasks, call only the read-only methods and {@link #setMinSuccessorReservationMillis}, or set {@link #pinEnd}.
  */
 final class Claim {
 
@@ -53,6 +54,9 @@ final class Claim {
 
     private volatile long minSuccessorReservationMillis;
 
+    /** When the pin ends; empty if the lease was never {@linkplain Lease#pin pinned}. */
+    volatile Optional<Tick> pinEnd = Optional.empty();
+
     /** The last acknowledgement of each node. The array is copy-on-write, because any thread may read it. */
     private volatile @Nullable Acknowledgement[] acknowledgements;
 
@@ -70,6 +74,7 @@ final class Claim {
                 LeaseTiming.of(Duration.ofNanos(saved.requestedLeaseNanos()), engine.environment.drift()),
                 saved.attemptId());
         lastSequenceNumber.set(engine.rules.sequenceNumberAfterResume(saved.lastSequenceNumber()));
+        pinEnd = engine.rules.restorePinEnd(saved.pinEnd());
         Tick now = engine.now();
         @Nullable Acknowledgement[] all = new @Nullable Acknowledgement[engine.nodeCount()];
         for (int node = 0; node < all.length; node++) {
@@ -107,18 +112,33 @@ final class Claim {
 
     Request newRenewRequest(Request.Witness witness, long token, long leaseMillis) {
         long now = engine.environment.wallMicros();
-        long next = lastSequenceNumber.updateAndGet(last -> RenewalTime.nextSequenceNumber(last, token, now));
-        return new Request.Renew(slotName, attemptId, next, leaseMillis, lock.entryTtlMillis(), witness, token);
+        lastSequenceNumber.updateAndGet(last -> RenewalTime.nextSequenceNumber(last, token, now));
+        RecordTerms terms = recordTerms(leaseMillis);
+        return new Request.Renew(
+                slotName, attemptId, terms.sequenceNumber(), terms.leaseMillis(), terms.ttlMillis(), witness, token);
     }
 
+    /** A slow node may get its commit after the lease was pinned, so a commit must not remove the pin. */
     Request newCommitRequest(long token) {
+        lastSequenceNumber.incrementAndGet();
+        RecordTerms terms = recordTerms(timing.leaseMillis());
         return new Request.Commit(
-                slotName,
-                attemptId,
-                lastSequenceNumber.incrementAndGet(),
-                timing.leaseMillis(),
-                lock.entryTtlMillis(),
-                token);
+                slotName, attemptId, terms.sequenceNumber(), terms.leaseMillis(), terms.ttlMillis(), token);
+    }
+
+    /** What a renewal or a commit writes into the lock's record. */
+    private record RecordTerms(long sequenceNumber, long leaseMillis, long ttlMillis) {}
+
+    private RecordTerms recordTerms(long leaseMillis) {
+        Tick end = pinEnd.orElse(null);
+        if (end == null) {
+            return new RecordTerms(lastSequenceNumber.get(), leaseMillis, lock.entryTtlMillis());
+        }
+        Tick now = engine.now();
+        return new RecordTerms(
+                lastSequenceNumber.updateAndGet(last -> last | LockRecord.PINNED_SEQUENCE_OFFSET),
+                engine.rules.pinnedRecordLeaseMillis(leaseMillis, end, now, engine.environment.drift()),
+                engine.rules.pinnedRecordTtlMillis(leaseMillis, end, now));
     }
 
     /** Tracks, from the reply to an acquisition, commit or renewal, whether the node will need a release. */

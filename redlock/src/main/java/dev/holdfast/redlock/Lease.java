@@ -1,7 +1,5 @@
 package dev.holdfast.redlock;
 
-import static java.util.concurrent.TimeUnit.NANOSECONDS;
-
 import dev.holdfast.redlock.Acquisition.NodeFault;
 import dev.holdfast.redlock.LeaseEvent.Ending;
 import java.time.Duration;
@@ -48,6 +46,15 @@ public final class Lease implements AutoCloseable {
     /** The lock's name. */
     public String lock() {
         return claim.lock.name();
+    }
+
+    /**
+     * The id under which the nodes store this lease. It is never reused, and is no secret.
+     *
+     * @hidden
+     */
+    public String id() {
+        return claim.attemptId;
     }
 
     /**
@@ -103,16 +110,21 @@ public final class Lease implements AutoCloseable {
     }
 
     /**
-     * Lets the application rely on the lock for this entire time, even if the lease in Redis currently has less time
-     * left. Beyond the current lease, mutual exclusion holds only if later renewals succeed.
+     * Pins the lease: the nodes refuse the lock to others for this long from now, even if the renewals stop. Use it for
+     * work that cannot be told to stop. A later call replaces the time, and a release ends the pin.
      *
-     * @return whether the time was granted. It is refused if a hand-over has begun, if the lease has ended, or if the
-     *     lease was left for a restarted process to resume. It is also refused if {@link Redlock#expireAfter} makes the
-     *     lease expire within this time
+     * <p>The lease stays held for that time without acknowledgements, and its renewals continue, so that they restore
+     * the record on nodes that lose their data. A pin is weaker than an ordinary lease in three ways. It ends by each
+     * node's own clock. It is lost if a majority loses its data while no renewal arrives. And another process can end it
+     * with {@link Redlock#clearPinnedLease}. In those cases this lease still counts as held, and takes the lock back when
+     * it is free.
+     *
+     * @return the outcome of an immediate renewal. Rely on the pin only if that is {@link Renewal.Renewed}
      * @hidden
      */
-    public boolean promiseAll(Duration time) {
-        return state.grantValidityEvenBeyondLease(engine.now().plus(NANOSECONDS.convert(time)));
+    public CompletableFuture<Renewal> pin(Duration time) {
+        state.pin(time);
+        return renewNow(claim.timing);
     }
 
     /**
@@ -172,6 +184,15 @@ public final class Lease implements AutoCloseable {
         Tick now = engine.now();
         // Allow a millisecond, because the two times round the readings of the clocks differently.
         return state.nanosUntilMaxHold(now) - 1_000_000 <= Math.max(0, state.remainingGrantedValidityNanos(now));
+    }
+
+    /**
+     * The time until the lock's {@code maxHold} has passed; zero afterwards, and centuries if there is no limit.
+     *
+     * @hidden
+     */
+    public Duration untilMaxHold() {
+        return Duration.ofNanos(Math.max(0, state.nanosUntilMaxHold(engine.now())));
     }
 
     /**
@@ -251,7 +272,10 @@ public final class Lease implements AutoCloseable {
      * @throws IllegalArgumentException if the duration does not fit the node set. The message says what to change
      */
     public CompletableFuture<Renewal> renew(Duration leaseDuration) {
-        LeaseTiming requestedTiming = engine.validatedTiming(Lock.key(lock(), leaseDuration));
+        return renewNow(engine.validatedTiming(Lock.key(lock(), leaseDuration)));
+    }
+
+    private CompletableFuture<Renewal> renewNow(LeaseTiming requestedTiming) {
         CompletableFuture<Renewal> result = new CompletableFuture<>();
         engine.run(
                 () -> renewer.renewNow(requestedTiming, outcome -> engine.runCallback(() -> result.complete(outcome))));
@@ -390,7 +414,7 @@ public final class Lease implements AutoCloseable {
 
     /**
      * Ends the lease as lost, or as overdue if its renewals had stopped because of {@code maxHold}. The lock is
-     * released on the Redis nodes only after the validity that was granted to the application has expired.
+     * released on the Redis nodes only after the validity that was granted to the application, and any pin, has expired.
      */
     void endAsLost() {
         Ending ending = renewer.shouldRenew() ? Ending.LOST : Ending.OVERDUE;
@@ -401,7 +425,8 @@ public final class Lease implements AutoCloseable {
     }
 
     private void releaseOnceGrantedValidityExpires() {
-        long remainingGrantNanos = state.remainingGrantedValidityNanos(engine.now());
+        Tick now = engine.now();
+        long remainingGrantNanos = Math.max(state.remainingGrantedValidityNanos(now), state.remainingPinNanos(now));
         if (remainingGrantNanos > 0) {
             engine.schedule(remainingGrantNanos, this::releaseOnceGrantedValidityExpires);
         } else {

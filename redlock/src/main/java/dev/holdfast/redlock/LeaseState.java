@@ -99,9 +99,25 @@ final class LeaseState {
     long remainingNanos(Tick now) {
         long acknowledged = acknowledgedValidityNanos(now);
         Tick end = earlyExpiryForProcessExit;
-        return end == null
+        long unpinned = end == null
                 ? acknowledged
                 : Math.min(acknowledged, engine.rules.nanosUntilExpiryForProcessExit(end, now));
+        return Math.max(unpinned, remainingPinNanos(now));
+    }
+
+    /** Returns the nanoseconds until the pin ends; 0 or less if there is no pin, or if it has ended. */
+    long remainingPinNanos(Tick now) {
+        Tick end = claim.pinEnd.orElse(null);
+        return end == null || isLeftToNextProcess() ? Long.MIN_VALUE : engine.rules.remainingPinNanos(end, now);
+    }
+
+    /** Saves and sets the end of the pin. Does nothing if the lease has expired, because a pin must not revive it. */
+    synchronized void pin(Duration time) {
+        Tick now = engine.now();
+        if (!hasEnded() && remainingNanos(now) > 0) {
+            claim.pinEnd = Optional.of(now.plus(Math.min(NANOSECONDS.convert(time), MAX_DURATION_NANOS)));
+            writeToFile(grantedValidity, claim.acknowledgements(), Optional.empty());
+        }
     }
 
     /**
@@ -218,13 +234,6 @@ final class LeaseState {
     private long grantableValidityNanos(Tick now, Duration atMost) {
         long left = hasEnded() ? 0 : Math.min(remainingNanos(now), nanosUntilMaxHold(now));
         return engine.validityLimit.capNanos(now, Math.min(left, NANOSECONDS.convert(atMost)));
-    }
-
-    synchronized boolean grantValidityEvenBeyondLease(Tick until) {
-        Tick end = earlyExpiryForProcessExit;
-        return grantedValidity.isExtendable()
-                && (end == null || until.mostSince(end) < 0)
-                && saveAndGrantValidityUntil(until);
     }
 
     /**
@@ -350,7 +359,8 @@ final class LeaseState {
                 validityToSave,
                 backdateAcknowledgementsToExpiry(acknowledgementsToSave),
                 keptUntil,
-                callerStateForNextProcess);
+                callerStateForNextProcess,
+                claim.pinEnd);
         return own.write(state.toBytes());
     }
 }

@@ -3,6 +3,7 @@ package dev.holdfast.redlock;
 import dev.holdfast.redlock.Acquisition.Holder;
 import dev.holdfast.redlock.SafetyRules.Observation;
 import java.util.Arrays;
+import java.util.Objects;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
@@ -170,13 +171,31 @@ final class RecordWatch {
         return false;
     }
 
+    /** Whether a quorum shows a holder whose lease is pinned, so that nobody can take over even if it has crashed. */
+    boolean isHolderPinned(Tick ignoreObservationsBefore) {
+        return holderAttemptId(ignoreObservationsBefore)
+                .flatMap(this::pinnedRecord)
+                .isPresent();
+    }
+
+    /** Returns the record of the pinned lease with this attempt id, if any node has shown it. */
+    Optional<LockRecord> pinnedRecord(String attemptId) {
+        return Arrays.stream(observationsByNode)
+                .filter(Objects::nonNull)
+                .map(Observation::record)
+                .filter(record -> rules.mayClearRecord(record, attemptId))
+                .findFirst();
+    }
+
     /**
      * Whether a quorum shows a holder that seems to be gone, because its lease has expired by the wall clock. A renewal
      * that this process has seen within that lease counts more than wall clocks, which may be skewed.
      */
     boolean isHolderOverdue(Tick ignoreObservationsBefore, Tick now, long wallMicros) {
         Optional<String> holding = holderAttemptId(ignoreObservationsBefore);
-        if (holding.isEmpty() || isLeaseUnexpiredByWallClock(ignoreObservationsBefore, wallMicros)) {
+        if (holding.isEmpty()
+                || isHolderPinned(ignoreObservationsBefore)
+                || isLeaseUnexpiredByWallClock(ignoreObservationsBefore, wallMicros)) {
             return false;
         }
         long sinceRenewalNanos = earliestPossibleLastRenewalTime == null

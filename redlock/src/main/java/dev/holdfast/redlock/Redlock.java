@@ -3,11 +3,10 @@ package dev.holdfast.redlock;
 import static java.util.concurrent.TimeUnit.NANOSECONDS;
 
 import dev.holdfast.redlock.Acquisition.Holder;
-import dev.holdfast.redlock.Acquisition.NodeFault;
+import dev.holdfast.redlock.Lease.Departure;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.ArrayBlockingQueue;
@@ -38,6 +37,7 @@ public final class Redlock implements AutoCloseable {
     private final ClaimRegistry claimRegistry;
     private final ContenderContext contenderContext;
     private final QueueReader queueReader;
+    private final LockReader lockReader;
     private final Quarantine quarantine;
 
     /**
@@ -124,6 +124,7 @@ public final class Redlock implements AutoCloseable {
         this.claimRegistry = new ClaimRegistry(engine, holder, cluster.isPresent());
         this.contenderContext = new ContenderContext(engine, claimRegistry, observer);
         this.queueReader = new QueueReader(engine, claimRegistry, contenderContext.standbyPollThrottle);
+        this.lockReader = new LockReader(engine);
         this.quarantine = new Quarantine(engine, clusters, contenderContext::pollNodeForAllWaiters);
         engine.setNodeRecheckHandler(quarantine::recheckStatus);
         engine.setCloseHandler(() -> {
@@ -353,39 +354,50 @@ public final class Redlock implements AutoCloseable {
      * @param slot 0 if the lock has one holder
      */
     public CompletableFuture<Inspection> inspect(Lock lock, int slot) {
-        CompletableFuture<Inspection> result = new CompletableFuture<>();
-        engine.run(() -> {
-            Tick startedAt = now();
-            RecordWatch watch = new RecordWatch(engine.rules, engine.nodeCount());
-            List<NodeFault> faults = new ArrayList<>(0);
-            int[] awaited = {engine.nodeCount()};
-            for (int node = 0; node < engine.nodeCount(); node++) {
-                int at = node;
-                engine.send(node, new Request.Observe(lock.slotName(slot), "", 0), reply -> {
-                    switch (reply) {
-                        case Reply.Observed seen -> watch.recordObservation(at, seen.record(), seen.number(), now());
-                        case Reply.NoVote(var reason) -> faults.add(new NodeFault(engine.address(at), reason));
-                        case Reply.Unreachable(var reason) -> faults.add(new NodeFault(engine.address(at), reason));
-                        default -> throw new IllegalStateException("not an answer to an observation: " + reply);
-                    }
-                    // Wait for all replies, or a lock whose nodes respond slowly would look free.
-                    if (--awaited[0] == 0) {
-                        Inspection seen = toInspection(watch, startedAt, faults);
-                        engine.runCallback(() -> result.complete(seen));
-                    }
-                });
-            }
-        });
-        return result;
+        return lockReader.read(lock.slotName(slot)).thenApply(this::toInspection);
     }
 
-    private Inspection toInspection(RecordWatch watch, Tick from, List<NodeFault> faults) {
-        int votes = engine.nodeCount() - faults.size();
+    /**
+     * Reads the {@linkplain Lease#id id} of the {@linkplain Lease#pin pinned} lease that a quorum of nodes shows on a
+     * lock with one holder; empty if there is none.
+     *
+     * @hidden
+     */
+    public CompletableFuture<Optional<String>> findPinnedLease(Lock lock) {
+        return lockReader
+                .read(lock.name())
+                .thenApply(seen -> seen.watch()
+                        .holderAttemptId(seen.startedAt())
+                        .filter(_ -> seen.watch().isHolderPinned(seen.startedAt())));
+    }
+
+    /**
+     * Releases another process's {@linkplain Lease#pin pinned} lease on each node that responds. That process is not
+     * told. If it still runs, it takes the lock back when the lock is free.
+     *
+     * @return whether any node showed a pinned lease with this id
+     * @hidden
+     */
+    public CompletableFuture<Boolean> clearPinnedLease(Lock lock, String leaseId) {
+        return lockReader.read(lock.name()).thenApply(seen -> {
+            Optional<LockRecord> found = seen.watch().pinnedRecord(leaseId);
+            found.ifPresent(record -> engine.run(() -> {
+                Request release = new Request.Release(
+                        lock.name(), record.attempt(), 0, lock.entryTtlMillis(), Departure.VANISHED, "", 0);
+                engine.allNodes().stream().forEach(node -> engine.send(node, release, _ -> {}));
+            }));
+            return found.isPresent();
+        });
+    }
+
+    private Inspection toInspection(LockReader.NodeRecords seen) {
+        int votes = engine.nodeCount() - seen.faults().size();
         if (votes < engine.quorum) {
-            return new Inspection.Unknown(new Acquisition.NoQuorum(votes, engine.quorum, List.copyOf(faults)));
+            return new Inspection.Unknown(new Acquisition.NoQuorum(votes, engine.quorum, seen.faults()));
         }
-        Duration until = Duration.ofNanos(watch.nanosUntilAcquirable("", from, now()));
-        return switch (Attempt.determineRefusal(engine, watch, from, until).orElse(null)) {
+        Duration until = Duration.ofNanos(seen.watch().nanosUntilAcquirable("", seen.startedAt(), now()));
+        return switch (Attempt.determineRefusal(engine, seen.watch(), seen.startedAt(), until)
+                .orElse(null)) {
             case Acquisition.HeldByAnother held -> new Inspection.HeldBy(held.holder());
             case Acquisition.Kept(var left) -> new Inspection.Kept(left);
             case null, default -> new Inspection.Free();

@@ -2,6 +2,7 @@ package dev.holdfast.redlock;
 
 import dev.holdfast.redlock.Members.Member;
 import java.util.List;
+import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -218,6 +219,46 @@ class SafetyRules {
      */
     boolean mayRestartTokensFromWallClock() {
         return true;
+    }
+
+    // The rules for pinned leases. Lease.pin explains what they guarantee.
+
+    /**
+     * Returns the lease duration to write to the nodes for a pinned lease. Contenders of every version then watch the
+     * record until the pin has ended, before they take over.
+     */
+    long pinnedRecordLeaseMillis(long leaseMillis, Tick pinEnd, Tick now, double drift) {
+        return Math.max(leaseMillis, leaseMillisUntil(pinEnd, now, drift));
+    }
+
+    /**
+     * Returns the TTL of a pinned lease's record. The node deletes the record when the pin ends, because a contender
+     * that arrives late would otherwise have to watch it for the whole length of the pin.
+     */
+    long pinnedRecordTtlMillis(long leaseMillis, Tick pinEnd, Tick now) {
+        return Math.max(leaseMillis, Math.ceilDiv(-now.leastSince(pinEnd), 1_000_000));
+    }
+
+    /**
+     * Returns the nanoseconds for which a pinned lease continues without any acknowledgement. It must outlive an outage,
+     * so that it restores its record on nodes that have lost it, and so that it can still be released.
+     */
+    long remainingPinNanos(Tick pinEnd, Tick now) {
+        return -now.mostSince(pinEnd);
+    }
+
+    /**
+     * Whether another process may release a record in order to clear the pinned lease with this id. It must not release
+     * a later lease, or one whose application relies on its granted validity. The fencing token cannot identify the
+     * lease, because a node that has lost its data shows a greater one.
+     */
+    boolean mayClearRecord(LockRecord record, String leaseId) {
+        return record.isPinned() && record.attempt().equals(leaseId);
+    }
+
+    /** A resumed lease keeps its pin. Otherwise its next renewal would replace the pinned record with an ordinary one. */
+    Optional<Tick> restorePinEnd(Optional<Tick> saved) {
+        return saved;
     }
 
     // The rules for resuming a saved lease. LeaseResumption explains why they are sufficient.

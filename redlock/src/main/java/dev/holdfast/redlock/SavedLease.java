@@ -16,8 +16,8 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The persisted state of a lease, from which the next process can resume it. Any change of its encoding needs a new
- * {@link LeaseFile#FORMAT_VERSION}.
+ * The persisted state of a lease, from which the next process can resume it. A change of its encoding needs a new
+ * {@link LeaseFile#FORMAT_VERSION}, unless it only appends bytes to leases that earlier releases must not resume.
  *
  * @param nodeSetFingerprint a hash that identifies the node set, its nodes and the holder name
  * @param requestedLeaseNanos the lease duration that the next request would have used
@@ -25,6 +25,8 @@ import org.jspecify.annotations.Nullable;
  * @param acknowledgements the last acknowledgement of each node, in node order
  * @param keepForEndsAt present if the lease was released with {@code keepFor}: the time until which the nodes must refuse
  *     the lock
+ * @param pinEnd present if the lease is {@linkplain Lease#pin pinned}. Releases without pins ignore such a lease,
+ *     because of the additional bytes. Their renewals would remove the pin
  */
 record SavedLease(
         String nodeSetFingerprint,
@@ -40,7 +42,8 @@ record SavedLease(
         GrantedValidity grantedValidity,
         List<@Nullable Acknowledgement> acknowledgements,
         Optional<Tick> keepForEndsAt,
-        String callerState) {
+        String callerState,
+        Optional<Tick> pinEnd) {
 
     byte[] toBytes() {
         ByteArrayOutputStream bytes = new ByteArrayOutputStream(512);
@@ -69,6 +72,9 @@ record SavedLease(
                 write(out, keepForEndsAt.get());
             }
             out.writeUTF(callerState);
+            if (pinEnd.isPresent()) {
+                write(out, pinEnd.get());
+            }
         } catch (IOException e) {
             throw new UncheckedIOException(e); // Cannot happen: no string is too long, and the stream is in memory.
         }
@@ -114,7 +120,8 @@ record SavedLease(
                     new GrantedValidity(readTick(in), in.readBoolean()),
                     readAcknowledgements(in),
                     in.readBoolean() ? Optional.of(readTick(in)) : Optional.empty(),
-                    in.readUTF());
+                    in.readUTF(),
+                    in.available() > 0 ? Optional.of(readTick(in)) : Optional.empty());
             return in.available() == 0 ? Optional.of(read) : Optional.empty();
         } catch (IOException _) {
             return Optional.empty();
@@ -155,10 +162,11 @@ record SavedLease(
     }
 
     /**
-     * Whether all acknowledgements and any {@code keepFor} have expired, so that no process needs this state any more.
+     * Whether all acknowledgements, any pin and any {@code keepFor} have expired, so that no process needs this state any more.
      */
     boolean isExpired(Tick now) {
         return keepForEndsAt.map(until -> now.leastSince(until) >= 0).orElse(true)
+                && pinEnd.map(until -> now.leastSince(until) >= 0).orElse(true)
                 && acknowledgements.stream()
                         .allMatch(each -> each == null || now.leastSince(each.sentAt()) >= each.validityNanos());
     }

@@ -97,7 +97,7 @@ sealed interface WaitPolicy {
 
     /**
      * The try-lock policy of {@link Contender#WHILE_VANISHED}. The contender waits for the current holder's lease to
-     * expire, and stops as soon as it sees a renewal, another holder, or a lock that was released with {@code keepFor}.
+     * expire, and stops as soon as it sees a renewal, another holder, a pin, or a lock that was released with {@code keepFor}.
      */
     sealed class WhileHolderSeemsCrashed implements WaitPolicy {
 
@@ -130,10 +130,13 @@ sealed interface WaitPolicy {
             return true;
         }
 
-        /** A refusal due to {@code keepFor} is final, because it shows that the last holder did not crash. */
+        /**
+         * A refusal due to {@code keepFor} is final, because it shows that the last holder did not crash. So is one due to
+         * a pin, because a crash does not free that lock.
+         */
         @Override
         public boolean isFinalRefusal(Acquisition refusal, RecordWatch watch) {
-            return refusal instanceof Acquisition.Kept;
+            return refusal instanceof Acquisition.Kept || watch.isHolderPinned(startedAt);
         }
 
         /**
@@ -156,7 +159,9 @@ sealed interface WaitPolicy {
 
         @Override
         public boolean shouldGiveUpWhileLockUnavailable(RecordWatch watch) {
-            return sawLiveHolder(watch) || watch.remainingKeepForMillis(startedAt, environment.wallMicros() / 1000) > 0;
+            return sawLiveHolder(watch)
+                    || watch.isHolderPinned(startedAt)
+                    || watch.remainingKeepForMillis(startedAt, environment.wallMicros() / 1000) > 0;
         }
 
         @Override

@@ -158,7 +158,8 @@ class LeaseFileTest {
                 new GrantedValidity(new Tick(16, 17, 18), false),
                 acknowledged,
                 Optional.of(new Tick(19, 20, 21)),
-                "é\0\n");
+                "é\0\n",
+                Optional.empty());
     }
 
     @Test

@@ -91,23 +91,6 @@ class PromiseTest {
         assertThat(lease.isHeld()).isTrue();
     }
 
-    /** For callers that count on the whole lease duration. */
-    @Test
-    void promiseMayBeLongerThanTheLeaseIsValidNow() {
-        Lease lease = acquire(Optional.empty());
-        assertThat(lease.validFor()).isLessThan(LEASE);
-        assertThat(lease.promiseAll(LEASE)).isTrue();
-
-        CompletableFuture<Void> kept = lease.stopPromising();
-
-        nodes.advance(LEASE.minusMillis(10));
-        assertThat(kept).isNotDone();
-        assertThat(lease.isHeld()).isTrue();
-        nodes.advance(SECOND);
-        assertThat(kept).isCompleted();
-        assertThat(lease.promiseAll(LEASE)).isFalse();
-    }
-
     @Test
     void handoverDoesNotWaitWithoutAPromise() {
         Lease lease = acquire(Optional.empty());
@@ -182,7 +165,7 @@ class PromiseTest {
 
         client.expireAfter(LEASE.multipliedBy(2));
         nodes.advance(LEASE.multipliedBy(2));
-        assertThat(acquired(acquisition).promiseAll(SECOND)).isFalse();
+        assertThat(acquired(acquisition).promise()).isLessThan(SECOND);
         acquired(acquisition).release();
 
         assertThat(events).containsExactly(new LeaseEvent.Ended(LeaseEvent.Ending.RELEASED));

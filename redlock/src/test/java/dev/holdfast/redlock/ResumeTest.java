@@ -117,13 +117,13 @@ class ResumeTest {
     @Test
     void handOverWaitsForThePromisesOfTheLastProcess() {
         Lease first = pod.acquireAndSave(LOCK);
-        first.promiseAll(Duration.ofSeconds(30));
+        first.promise(Duration.ofSeconds(8));
         pod.restart();
         Lease lease = pod.resume(LOCK).orElseThrow();
 
         CompletableFuture<Void> kept = lease.stopPromising();
 
-        nodes.advance(Duration.ofSeconds(30).minus(TEN_ROUND_TRIPS));
+        nodes.advance(Duration.ofSeconds(8).minus(TEN_ROUND_TRIPS));
         assertThat(kept).isNotDone();
         nodes.advance(TEN_ROUND_TRIPS);
         assertThat(kept).isDone();
@@ -299,7 +299,7 @@ class ResumeTest {
 
         assertThat(first.isHeld()).isFalse();
         assertThat(first.promise()).isZero();
-        assertThat(first.promiseAll(SECOND)).isFalse();
+        assertThat(first.pin(SECOND)).isCompletedWithValue(new Lease.Renewal.Lost());
         first.release();
         CompletableFuture<Acquisition> again = acquireAsync(earlier, LOCK, Contender.FOREVER);
         nodes.advance(LEASE.multipliedBy(2));

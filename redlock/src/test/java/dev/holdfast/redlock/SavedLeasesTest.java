@@ -61,7 +61,8 @@ class SavedLeasesTest {
                 new GrantedValidity(tick, true),
                 List.of(),
                 Optional.empty(),
-                note);
+                note,
+                Optional.empty());
         for (int i = 0; i < leases; i++) {
             saved.newFileEntry().write(lease.toBytes());
         }

@@ -22,7 +22,9 @@ enum Invariant {
     I15("an election releases its lease only when its listeners have finished or timed out"),
     I16("an election campaigns again only when its release has finished or timed out"),
     I17("a leader that is asked to hand over promises no more, and releases the lock"),
-    I18("no term begins while a condition is not met, or while the election is suspended");
+    I18("no term begins while a condition is not met, or while the election is suspended"),
+    I19("no holder begins while another may rely on its pin or its lease"),
+    I20("a pin blocks its lock only until it is released or cleared, or its time has passed");
 
     private final String meaning;
 

@@ -74,6 +74,7 @@ record Mutant(
         addRestartMutants(all);
         all.addAll(QuarantineMutants.all());
         all.addAll(ExternalMutants.all());
+        all.addAll(PinMutants.all());
         return all;
     }
 

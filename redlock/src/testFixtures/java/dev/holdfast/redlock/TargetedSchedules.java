@@ -60,13 +60,17 @@ final class TargetedSchedules {
         return BY_RULE.containsKey(rule)
                 || ExternalSchedules.has(rule)
                 || RestartSchedules.has(rule)
-                || TotalLossSchedules.has(rule);
+                || TotalLossSchedules.has(rule)
+                || PinMutants.has(rule);
     }
 
     /** Runs the schedule of a rule. Returns the violation, or null if there was none. */
     static @Nullable String run(String rule, SafetyRules clientRules, NodeRules nodeRules) {
         if (ExternalSchedules.has(rule)) {
             return ExternalSchedules.run(rule, clientRules, nodeRules);
+        }
+        if (PinMutants.has(rule)) {
+            return PinMutants.run(clientRules);
         }
         if (TotalLossSchedules.has(rule)) {
             return TotalLossSchedules.run(rule, clientRules);

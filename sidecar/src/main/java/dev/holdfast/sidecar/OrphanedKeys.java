@@ -14,7 +14,8 @@ import java.util.stream.Stream;
  * have died in a container restart. Thread-safe, and never blocks.
  *
  * <p>Such a key is released if all containers have restarted since its last use. If only some have, its holder may
- * still be alive, so the key is only counted for a metric.
+ * still be alive, so the key is only counted for a metric. A pinned key is released as soon as all containers have
+ * restarted since its acquisition, unless it is a Dapr-style caller's, whose owner name outlives a process.
  */
 final class OrphanedKeys {
     /**
@@ -34,6 +35,10 @@ final class OrphanedKeys {
 
     void onContainerRestarts(ContainerRestarts updated) {
         containerRestarts = updated;
+        keyLeaseRegistry.heldLeases().stream()
+                .filter(key -> key.isPinned() && key.caller().kind() != Caller.Kind.OWNER)
+                .filter(key -> updated.isEveryContainerNewerThan(key.acquiredAt()))
+                .forEach(KeyLease::releaseAsAbandoned);
         if (!updated.hasAnyRestartedSince(wallClock.instant().minus(POST_RESTART_GRACE_PERIOD))) {
             autoRenewKeysUnusedSinceContainerRestart()
                     .filter(key -> updated.haveAllRestartedSince(lastUsedAt(key)))

@@ -166,6 +166,7 @@ record Shutdown(
             Duration left = podTermination.timeUntilRelease(sigtermAt, startPolicy.mayApplicationWorkWithoutPolling());
             environment.after(left.toNanos(), () -> killed.complete(null));
             locks.enginesByNodeSetUid().values().forEach(engine -> engine.expireAfter(left));
+            endPinnedKeysOnceApplicationIsKilled(sigtermAt);
             if (hasEnded.isDone()
                     && !hasEnded.join()
                     && podTermination.isKillImminent()
@@ -193,6 +194,17 @@ record Shutdown(
                 .completeOnTimeout(null, REDIS_DRAIN_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)
                 .join();
         engines.forEach(Redlock::close);
+    }
+
+    /**
+     * Ends the pinned keys when the kubelet has killed the application, if SIGTERM proves that it will. Without that
+     * proof, this process keeps them until they are released, their time has passed, or it is killed itself.
+     */
+    private void endPinnedKeysOnceApplicationIsKilled(Tick sigtermAt) {
+        if (podTermination.isPodTerminatingOrFinished() && !podTermination.maySidecarImageChangeHaveCausedSigterm()) {
+            environment.after(
+                    podTermination.timeUntilRelease(sigtermAt, true).toNanos(), keyLeaseRegistry::endPinnedKeys);
+        }
     }
 
     /**

@@ -62,4 +62,42 @@ class OrphanedKeysTest {
             assertThat(orphans.countPossiblyOrphanedKeys("orders")).isEqualTo(reported);
         }
     }
+
+    /** The key is pinned at second 0. A status that shows no later start may be out of date, and proves nothing. */
+    @ParameterizedTest
+    @CsvSource({
+        "PLAIN, 1, false, false",
+        "PLAIN, 0, false, true",
+        "PLAIN, -50, false, true",
+        "PLAIN, 1, true, true",
+        "OWNER, 1, false, true"
+    })
+    void pinEndsOnlyWhenEveryContainerHasRestarted(
+            Caller.Kind kind, int restarted, boolean hasSecondContainer, boolean isKept) throws Exception {
+        try (RedisCluster cluster = new RedisCluster(1, LEASE);
+                Redlock redlock = cluster.client("pod")) {
+            FakeTime time = new FakeTime();
+            Clock clock = Clock.fixed(Instant.EPOCH, ZoneOffset.UTC);
+            KeyLeaseRegistry keyLeaseRegistry = new KeyLeaseRegistry(time, clock, (_, _) -> {});
+            new Mutex(redlock, Lock.named("orders", LEASE), keyLeaseRegistry, LEASE)
+                    .acquire(
+                            new Key("k"),
+                            Mutex.AcquireOptions.pinned(Duration.ofHours(1), Duration.ZERO, LEASE),
+                            new Caller(kind, kind == Caller.Kind.OWNER ? "0".repeat(32) : ""))
+                    .get();
+            time.advance(ofSeconds(60));
+            var run =
+                    new ContainerRestarts.PreviousRun(Optional.empty(), Optional.of(Instant.ofEpochSecond(restarted)));
+            var neverRestarted = new ContainerRestarts.PreviousRun(Optional.empty(), Optional.empty());
+            OrphanedKeys orphans = new OrphanedKeys(keyLeaseRegistry, clock);
+
+            keyLeaseRegistry.releaseAbandonedAutoRenewKeys();
+            orphans.onContainerRestarts(ContainerRestarts.NONE);
+            orphans.onContainerRestarts(
+                    new ContainerRestarts(hasSecondContainer ? List.of(run, neverRestarted) : List.of(run)));
+
+            await().during(ofMillis(200))
+                    .until(() -> keyLeaseRegistry.heldLeases().isEmpty() != isKept);
+        }
+    }
 }

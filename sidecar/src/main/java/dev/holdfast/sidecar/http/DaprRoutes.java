@@ -76,8 +76,15 @@ final class DaprRoutes {
     private void lock(Call call, Mutex mutex, DaprBody body) {
         KeyAndOwner wanted = parseKeyAndOwner(mutex, body);
         Duration expiry = body.expiry(mutex.maxHold());
-        if (call.tryReserveWaitingCallCapacity()) {
-            lock(call, mutex, wanted, new AcquireOptions(expiry, Contender.WHILE_OVERDUE, false));
+        if (mutex.allowsSeveralHolders()) {
+            call.reject(daprError(
+                    400,
+                    "ERR_LOCK_STORE_NOT_FOUND",
+                    "Dapr's lock API needs a lock with holders: 1, but \"" + mutex.lockName()
+                            + "\" allows several holders,"
+                            + " so several owners could hold a resource; use a separate lock as the store"));
+        } else if (call.tryReserveWaitingCallCapacity()) {
+            lock(call, mutex, wanted, AcquireOptions.pinned(expiry, Duration.ZERO, Contender.WHILE_OVERDUE));
         }
     }
 
@@ -100,16 +107,7 @@ final class DaprRoutes {
     }
 
     private void onAcquired(Call call, KeyAndOwner wanted, KeyLease lease) {
-        if (lease.slot().isPresent()) { // Dapr's API guarantees a single owner.
-            lease.releaseUnacknowledged();
-            call.reject(daprError(
-                    400,
-                    "ERR_LOCK_STORE_NOT_FOUND",
-                    "Dapr's lock API needs a lock with holders: 1, but \"" + lease.lock() + "\" allows several holders,"
-                            + " so several owners could hold a resource; use a separate lock as the store"));
-            return;
-        }
-        boolean isHeld = lease.grantValidityUntilRenewalDeadline();
+        boolean isHeld = lease.validFor().isPositive();
         if (isHeld) {
             indexLeaseByOwner(wanted.owner(), lease);
         } else {

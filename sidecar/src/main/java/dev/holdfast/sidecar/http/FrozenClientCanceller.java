@@ -43,7 +43,7 @@ final class FrozenClientCanceller {
         }
         request.whenComplete((outcome, _) -> {
             waiters.remove(waiter);
-            if (outcome instanceof Outcome.Acquired(var lease)) {
+            if (outcome instanceof Outcome.Acquired(var lease) && !acquireOptions.isPinned()) {
                 // If the client lets this lease expire, cancel its other waiting requests. The callback runs before the
                 // key is released in Redis, so none of those requests can acquire the key first.
                 lease.whenEnded().thenRun(() -> {

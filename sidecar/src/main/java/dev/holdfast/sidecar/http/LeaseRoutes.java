@@ -20,6 +20,7 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
@@ -154,14 +155,26 @@ final class LeaseRoutes {
 
     private static void handleRenew(Call call, Grant lease) {
         RequestParams.parseQuery(call);
-        Optional<Duration> leaseDuration = RequestParams.parseBody(call, "{\"leaseDuration\":\"30s\"}", "leaseDuration")
-                .leaseDuration(LeaseTiming.LONGEST);
-        call.whenReady(
-                lease.renew(leaseDuration),
-                renewal -> respondWithLease(
+        RequestParams body =
+                RequestParams.parseBody(call, "{\"leaseDuration\":\"30s\"}", "leaseDuration", "pinFor", "pinAtLeast");
+        PinTimes pin = PinTimes.parse(body).orElse(null);
+        if (pin != null && !lease.options().isPinned()) {
+            throw new BadRequestException("the key was acquired without pinFor; renew it without pinFor too");
+        }
+        CompletableFuture<Renewal> renewed = pin == null
+                ? lease.renew(body.leaseDuration(LeaseTiming.LONGEST))
+                : lease.onlyKey().orElseThrow().extendPin(pin.atMost(), pin.atLeast());
+        call.whenReady(renewed, renewal -> {
+            if (pin != null && renewal instanceof Renewal.Missed missed) {
+                call.reject(
+                        Problem.unavailable("too few Redis nodes have confirmed the new pinFor: " + missed.faults()));
+            } else {
+                respondWithLease(
                         call,
                         lease,
-                        addMaxHoldField(toJson(lease), lease).put("renewed", renewal instanceof Renewal.Renewed)));
+                        addMaxHoldField(toJson(lease), lease).put("renewed", renewal instanceof Renewal.Renewed));
+            }
+        });
     }
 
     private static void respondWithLease(Call call, Grant lease, JsonObject state) {
@@ -207,8 +220,7 @@ final class LeaseRoutes {
     }
 
     /**
-     * Adds {@code maxHoldMs}, the longest time for which the key may be held, to the response for a single key. A
-     * client that reacquires the key can then enforce the same limit.
+     * Adds {@code maxHoldMs}, the longest time for which the key may be held, to the response for a single key.
      */
     static JsonObject addMaxHoldField(JsonObject json, Grant lease) {
         lease.onlyKey().flatMap(KeyLease::maxHold).ifPresent(limit -> json.put("maxHoldMs", limit.toMillis()));

@@ -90,7 +90,14 @@ final class MutexRoutes {
                                 .map(slot -> slotJson(slot, isMultiCluster))
                                 .toList()));
             }
-            call.respond(200, json);
+            if (slots.getFirst() instanceof Inspection.HeldBy) {
+                call.whenReady(mutex.readPinId(key), pinId -> {
+                    pinId.ifPresent(id -> json.put("pinId", id));
+                    call.respond(200, json);
+                });
+            } else {
+                call.respond(200, json);
+            }
         });
     }
 
@@ -116,15 +123,35 @@ final class MutexRoutes {
     private static void handleRevoke(Call call, Mutex mutex) {
         RequestParams.parseQuery(call);
         RequestParams body = RequestParams.parseBody(
-                call, "{\"key\":\"a\",\"fencingToken\":1798861119736594}", "key", "fencingToken");
+                call, "{\"key\":\"a\",\"fencingToken\":1798861119736594}", "key", "fencingToken", "pinId");
         Supplier<BadRequestException> incomplete = () ->
                 new BadRequestException("name the lease with both key and fencingToken; GET /v1/leases lists them");
+        Key key = new Key(body.optionalString("key").orElseThrow(incomplete));
+        Optional<String> pinId = body.optionalString("pinId");
+        if (pinId.isPresent()) {
+            call.whenReady(mutex.revokePin(key, pinId.get()), isFound -> {
+                if (isFound) {
+                    call.respond(200, new JsonObject().put("freeInMs", 0));
+                } else {
+                    call.reject(Problem.notFound("no Redis node that responded has that pin"));
+                }
+            });
+            return;
+        }
         long token = body.optionalLong("fencingToken").orElseThrow(incomplete);
-        mutex.revoke(new Key(body.optionalString("key").orElseThrow(incomplete)), token)
-                .ifPresentOrElse(
-                        left -> call.respond(200, new JsonObject().put("freeInMs", left.toMillis())),
-                        () -> call.reject(Problem.notFound("this pod does not hold that key of lock \""
-                                + mutex.lockName() + "\" with fencing token " + token)));
+        KeyLease held = mutex.findHeld(key, token).orElse(null);
+        if (held == null) {
+            call.reject(Problem.notFound("this pod does not hold that key of lock \"" + mutex.lockName()
+                    + "\" with fencing token " + token));
+        } else if (held.isPinned()) {
+            call.reject(new Problem(
+                    409,
+                    "Conflict",
+                    "the key is pinned, so its work cannot be told to stop; stop it, or send the pinId"));
+        } else {
+            call.respond(
+                    200, new JsonObject().put("freeInMs", mutex.revoke(held).toMillis()));
+        }
     }
 
     /** Handles a request to acquire one key. The application then renews and releases it by its lease id. */
@@ -138,7 +165,9 @@ final class MutexRoutes {
                 "wait",
                 "waitFor",
                 "autoRenew",
-                "requestId");
+                "requestId",
+                "pinFor",
+                "pinAtLeast");
         Optional<CallerDigest> id =
                 body.optionalString("requestId").map(text -> IdempotencyCache.cacheKey(mutex.lockName(), key, text));
         acquireOrCancel(call, mutex, body, List.of(key), id, false);
@@ -228,6 +257,11 @@ final class MutexRoutes {
 
     private static Mutex.KeyRequest parseRequest(
             Call call, RequestParams params, Mutex mutex, boolean autoRenew, Caller caller) {
+        PinTimes pin = PinTimes.parse(params).orElse(null);
+        if (pin != null) {
+            AcquireOptions options = AcquireOptions.pinned(pin.atMost(), pin.atLeast(), parseWait(params));
+            return new Mutex.KeyRequest(options, caller, call.waitedBefore(), false);
+        }
         Optional<Duration> leaseDuration = params.leaseDuration(mutex.maxLeaseDuration());
         return new Mutex.KeyRequest(
                 new AcquireOptions(leaseDuration.orElse(mutex.leaseDuration()), parseWait(params), autoRenew),
@@ -317,7 +351,11 @@ final class MutexRoutes {
             // The key was lost before the client could be told that it holds it. Treat that like a success response
             // that was never read, so that a retry with the same requestId acquires the key anew.
             lease.trackResponseDelivery().run();
-            call.reject(leaseLostProblem());
+            // A caller that pins its key asks only once, and would take a 409 for another holder.
+            call.reject(
+                    lease.options().isPinned()
+                            ? Problem.unavailable("pinFor has passed before this answer; try again")
+                            : leaseLostProblem());
             return;
         }
         Runnable unread = lease.trackResponseDelivery();

@@ -54,8 +54,12 @@ public record ContainerRestarts(List<PreviousRun> previousRuns) {
      * </ul>
      */
     public boolean haveAllRestartedSince(Instant time) {
-        return previousRuns.stream().allMatch(run -> run.hasRestartedSince(time))
-                && previousRuns.stream().anyMatch(run -> run.wasRunningAt(time));
+        return isEveryContainerNewerThan(time) && previousRuns.stream().anyMatch(run -> run.wasRunningAt(time));
+    }
+
+    /** Whether every container has restarted since {@code time}. A status that is out of date can only hide that. */
+    public boolean isEveryContainerNewerThan(Instant time) {
+        return !previousRuns.isEmpty() && previousRuns.stream().allMatch(run -> run.hasRestartedSince(time));
     }
 
     /** Whether any container has restarted since {@code time}. */

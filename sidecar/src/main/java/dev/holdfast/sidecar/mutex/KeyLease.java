@@ -32,6 +32,10 @@ import org.jspecify.annotations.Nullable;
  * the key before a deadline. When that deadline passes, this process releases the key, so that the next waiter need not
  * wait for the lease to expire.
  *
+ * <p>A <em>pinned</em> key is for work that cannot be told to stop, as with ShedLock and Dapr. Its deadline may be far
+ * away, and the Redis nodes refuse the key until then even if this process fails; see {@link Lease#pin}. It grants no
+ * validity that a hand-over would wait for, so only a release, a limit, or proof that the caller has died may end it.
+ *
  * <p>Each change is saved as {@link KeyResumeState} before a response reports it, so that the next sidecar process can resume
  * the key.
  */
@@ -56,7 +60,7 @@ public final class KeyLease implements Grant {
     private final String lockName;
     private final boolean allowsMultipleHolders;
     private final Key key;
-    private final AcquireOptions options;
+    private volatile AcquireOptions options;
     private final Caller caller;
     private final Optional<KeyResumeState.GroupRef> group;
     private final Lease lease;
@@ -90,12 +94,6 @@ public final class KeyLease implements Grant {
      * {@code autoRenew}, which expires anyway unless the application renews it.
      */
     private boolean isAcknowledgedByCaller;
-
-    /**
-     * Whether the key was guaranteed to the application until its renewal deadline, even beyond the current lease in
-     * Redis; see {@link #grantValidityUntilRenewalDeadline}.
-     */
-    private boolean isValidityGrantedUntilRenewalDeadline;
 
     private Optional<EndReason> handOverReason;
     private @Nullable EndReason endReason;
@@ -157,6 +155,14 @@ public final class KeyLease implements Grant {
         return options.autoRenew();
     }
 
+    public boolean isPinned() {
+        return options.isPinned();
+    }
+
+    boolean hasPinId(String pinId) {
+        return isPinned() && lease.id().equals(pinId);
+    }
+
     @Override
     public AcquireOptions options() {
         return options;
@@ -206,6 +212,9 @@ public final class KeyLease implements Grant {
 
     synchronized Duration grantValidity(Duration atMost) {
         lastUsedAt = environment.now();
+        if (isPinned()) {
+            return Collections.min(List.of(validFor(), lease.untilMaxHold()));
+        }
         Duration own = timeUntilRenewalDeadline();
         return endReason == null ? lease.promise(own.compareTo(atMost) < 0 ? own : atMost) : Duration.ZERO;
     }
@@ -221,17 +230,30 @@ public final class KeyLease implements Grant {
     }
 
     /**
-     * Guarantees the key to the application until its renewal deadline, even if that is beyond the current lease in
-     * Redis. The Dapr API needs this, because its responses cannot state a shorter validity. The guarantee holds only
-     * if later renewals succeed. If this process shuts down before the deadline, the key stays locked in Redis until
-     * then.
+     * Replaces the times of a pinned key with ones that count from now.
      *
-     * @return false if the key is no longer held
+     * @return {@link Renewal.Missed} if too few Redis nodes responded. The engine then retries
      */
-    public synchronized boolean grantValidityUntilRenewalDeadline() {
-        boolean isPromised = grantValidity().isPositive() && lease.promiseAll(timeUntilRenewalDeadline());
-        isValidityGrantedUntilRenewalDeadline |= isPromised;
-        return isPromised;
+    public synchronized CompletableFuture<Renewal> extendPin(Duration atMost, Duration atLeast) {
+        if (!validFor().isPositive()) {
+            return CompletableFuture.completedFuture(new Renewal.Lost());
+        }
+        options = AcquireOptions.pinned(atMost, atLeast, options.waitTimeout());
+        leaseDuration = atMost;
+        restartRenewalDeadline();
+        return writePin();
+    }
+
+    /** Pins the key on the Redis nodes until its deadline or the lock's {@code maxHold}, and for its minimum time. */
+    synchronized CompletableFuture<Renewal> writePin() {
+        Duration atMost = Collections.min(List.of(timeUntilRenewalDeadline(), lease.untilMaxHold()));
+        return lease.pin(Collections.max(List.of(atMost, remainingMinimumPin())));
+    }
+
+    /** How long the key must still stay locked if it is released now; zero or less if it need not. */
+    private synchronized Duration remainingMinimumPin() {
+        long passed = environment.now().leastSince(lastAcquiredOrRenewedByApplicationAt);
+        return options.pinAtLeast().orElse(Duration.ZERO).minusNanos(passed);
     }
 
     /**
@@ -285,6 +307,9 @@ public final class KeyLease implements Grant {
 
     @Override
     public synchronized CompletableFuture<Renewal> renew(Optional<Duration> newLeaseDuration) {
+        if (isPinned()) {
+            throw new BadRequestException("the key is pinned, so it needs no renewal; send pinFor to hold it longer");
+        }
         if (!validFor().isPositive()) {
             return CompletableFuture.completedFuture(new Renewal.Lost());
         }
@@ -300,18 +325,22 @@ public final class KeyLease implements Grant {
         Duration allowed = Collections.min(List.of(newLeaseDuration.orElse(leaseDuration), maxDuration));
         CompletableFuture<Renewal> renewal = BadRequestException.wrapValidation(() -> lease.renew(allowed));
         leaseDuration = newLeaseDuration.orElse(leaseDuration);
+        restartRenewalDeadline();
+        return renewal;
+    }
+
+    private synchronized void restartRenewalDeadline() {
         lastAcquiredOrRenewedByApplicationAt = environment.now();
         saveResumeState();
         scheduleRenewalDeadline();
-        return renewal;
     }
 
     @Override
     public CompletableFuture<ReleaseResult> release(Optional<Duration> keepFor) {
-        return end(
-                EndReason.RELEASED,
-                keepFor.isPresent(),
-                () -> keepFor.map(lease::releaseAndKeep).orElseGet(lease::release));
+        Duration kept = Collections.max(List.of(keepFor.orElse(Duration.ZERO), remainingMinimumPin()));
+        return kept.toMillis() > 0
+                ? end(EndReason.RELEASED, true, () -> lease.releaseAndKeep(kept))
+                : end(EndReason.RELEASED, false, lease::release);
     }
 
     /** Releases the key now, but makes the next holder wait for {@code lockDelay}, as after a crash. */
@@ -381,7 +410,6 @@ public final class KeyLease implements Grant {
                 .incrementAndGet(); // The application may have read a response of the previous process.
         Optional<EndReason> reason;
         synchronized (this) {
-            isValidityGrantedUntilRenewalDeadline = caller.kind() == Caller.Kind.OWNER;
             reason = caller.kind() == Caller.Kind.STREAM ? Optional.of(EndReason.RESTARTED) : handOverReason;
         }
         reason.ifPresentOrElse(this::handOver, this::scheduleHandOverIfCallerSendsNoRequest);
@@ -437,13 +465,18 @@ public final class KeyLease implements Grant {
     }
 
     CompletableFuture<ReleaseResult> end(EndReason reason) {
-        Duration kept = reason == EndReason.STOPPED ? timeToKeepLockedAfterSidecarStops() : Duration.ZERO;
+        Duration kept = timeToKeepLockedAfter(reason);
+        if (kept.compareTo(MAX_KEEP_LOCKED_AFTER_RELEASE) > 0) {
+            // Leave the pin on the nodes. Unlike a kept key, it can be revoked.
+            return end(reason, true, () -> CompletableFuture.completedFuture(false));
+        }
         if (kept.toMillis() > 0) {
             return end(reason, true, () -> lease.releaseAndKeep(kept));
         }
         // Decide whether the next holder must wait for lockDelay. It must if the application may have died with a
         // database query still running, because that query relies on the lock.
         boolean isVanished = isHeldByHoldfastRun
+                || isPinned()
                 || (reason == EndReason.STOPPED && lease.promisedFor().isPositive())
                 || reason == EndReason.EXPIRED
                 || reason == EndReason.LOST
@@ -453,13 +486,16 @@ public final class KeyLease implements Grant {
     }
 
     /**
-     * How long the key stays locked in Redis after this process stops. It is zero except for Dapr-style callers, whose
-     * keys stay locked for the whole requested time even if the pod is gone. Applications that never unlock rely on
-     * that to run a job only once per period.
+     * How long the key stays locked in Redis if it ends without the caller's release. A Dapr-style caller's key stays
+     * locked for the whole requested time even if the pod is gone. Applications that never unlock rely on that to run a
+     * job only once per period. Nothing renews the key then, so it becomes a kept key, which the operator copies to
+     * restarted nodes.
      */
-    private synchronized Duration timeToKeepLockedAfterSidecarStops() {
-        Duration left = isValidityGrantedUntilRenewalDeadline ? timeUntilRenewalDeadline() : Duration.ZERO;
-        return left.compareTo(MAX_KEEP_LOCKED_AFTER_RELEASE) < 0 ? left : MAX_KEEP_LOCKED_AFTER_RELEASE;
+    private synchronized Duration timeToKeepLockedAfter(EndReason reason) {
+        if (reason == EndReason.STOPPED && caller.kind() == Caller.Kind.OWNER) {
+            return timeUntilRenewalDeadline();
+        }
+        return reason == EndReason.REVOKED ? Duration.ZERO : remainingMinimumPin();
     }
 
     /**
@@ -501,7 +537,11 @@ public final class KeyLease implements Grant {
     /** Applies the changed settings of the lock. */
     void applySettings(Lock updated) {
         maxHold = updated.maxHold();
-        lease.limit(updated.maxHold());
+        // Dapr's API refuses an expiry above maxHold, and cannot shorten one that it has granted.
+        lease.limit(caller.kind() == Caller.Kind.OWNER ? Optional.empty() : updated.maxHold());
+        if (isPinned()) {
+            writePin();
+        }
         if (lease.slot() >= updated.holders()) {
             handOver(EndReason.FEWER_HOLDERS);
         }

@@ -139,13 +139,16 @@ public final class KeyLeaseRegistry implements AutoCloseable {
     }
 
     /**
-     * Stops acquiring keys, and releases each held key when its granted validity ends.
+     * Stops acquiring keys, and releases each held key when its granted validity ends. Pinned keys stay held, because
+     * their work cannot be told to stop.
      *
      * @return a future that completes when this process holds no more keys
      */
     public CompletableFuture<Void> stop() {
         stopAcquiring();
-        heldLeasesById.values().forEach(lease -> lease.handOver(EndReason.STOPPED));
+        heldLeasesById.values().stream()
+                .filter(lease -> !lease.isPinned())
+                .forEach(lease -> lease.handOver(EndReason.STOPPED));
         if (heldLeasesById.isEmpty()) {
             whenAllLeasesEnded.complete(null);
         }
@@ -160,6 +163,11 @@ public final class KeyLeaseRegistry implements AutoCloseable {
     public void close() {
         stopAcquiring();
         heldLeasesById.values().forEach(lease -> lease.end(EndReason.STOPPED));
+    }
+
+    /** Ends the pinned keys. Call it only when the application has certainly been killed. */
+    public void endPinnedKeys() {
+        heldLeasesById.values().stream().filter(KeyLease::isPinned).forEach(lease -> lease.end(EndReason.STOPPED));
     }
 
     /** Stops acquiring keys, and rejects all waiting callers. Keys that are already held stay held. */

@@ -50,6 +50,7 @@ record KeyResumeState(
                 + " asked=" + options.leaseDuration()
                 + " patience=" + options.waitTimeout()
                 + " autoRenew=" + options.autoRenew()
+                + options.pinAtLeast().map(time -> " pinAtLeast=" + time).orElse("")
                 + " caller=" + caller.kind()
                 + " digest=" + caller.identityHash()
                 + " since=" + acquiredAt.toEpochMilli()
@@ -80,13 +81,20 @@ record KeyResumeState(
                     + FORMAT_VERSION + " or " + FORMAT_VERSION_WITH_GROUP);
         }
         try {
+            Caller caller =
+                    new Caller(Caller.Kind.valueOf(requiredField(fields, "caller")), requiredField(fields, "digest"));
+            // Formats up to 7 saved a Dapr-style caller's key without a pin.
+            Optional<Duration> pinAtLeast = caller.kind() == Caller.Kind.OWNER
+                    ? Optional.of(Duration.ZERO)
+                    : Optional.ofNullable(fields.get("pinAtLeast")).map(Duration::parse);
             return new KeyResumeState(
                     requiredField(fields, "id"),
                     new AcquireOptions(
                             Duration.parse(requiredField(fields, "asked")),
                             Duration.parse(requiredField(fields, "patience")),
-                            Boolean.parseBoolean(requiredField(fields, "autoRenew"))),
-                    new Caller(Caller.Kind.valueOf(requiredField(fields, "caller")), requiredField(fields, "digest")),
+                            Boolean.parseBoolean(requiredField(fields, "autoRenew")),
+                            pinAtLeast),
+                    caller,
                     Instant.ofEpochMilli(Long.parseLong(requiredField(fields, "since"))),
                     Duration.parse(requiredField(fields, "lease")),
                     Tick.parse(requiredField(fields, "renewedAt"))

@@ -3,6 +3,7 @@ package dev.holdfast.sidecar.mutex;
 import dev.holdfast.redlock.Acquisition;
 import dev.holdfast.redlock.Contender;
 import dev.holdfast.redlock.Lease;
+import dev.holdfast.redlock.Lease.Renewal;
 import dev.holdfast.redlock.LeaseEvent;
 import dev.holdfast.redlock.Lock;
 import dev.holdfast.redlock.NodeStatus;
@@ -22,6 +23,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -103,6 +105,10 @@ public final class Mutex {
         return lock.maxHold();
     }
 
+    public boolean allowsSeveralHolders() {
+        return lock.holders() > 1;
+    }
+
     /** The current status of each Redis node, ordered by node index. */
     public List<NodeStatus> nodeStatuses() {
         return redlock.nodeStatus();
@@ -128,18 +134,45 @@ public final class Mutex {
         return waitingCalls.keys();
     }
 
+    /** This pod's lease on the key, if it has this fencing token. */
+    public Optional<KeyLease> findHeld(Key key, long fencingToken) {
+        return heldLeasesOf(key)
+                .filter(held -> held.fencingToken() == fencingToken)
+                .findFirst();
+    }
+
+    private Stream<KeyLease> heldLeasesOf(Key key) {
+        return keyLeaseRegistry.heldLeases().stream()
+                .filter(held -> held.lock().equals(lockName()) && held.key().equals(key));
+    }
+
     /**
      * Ends this pod's lease on a key as {@code maxHold} does: its validity is no longer extended, and the key is
      * released when the granted validity has ended. If the key was acquired together with others, they all end.
      *
-     * @return the time until the release; empty if this pod does not hold the key with this fencing token
+     * @return the time until the release
      */
-    public Optional<Duration> revoke(Key key, long fencingToken) {
-        return keyLeaseRegistry.heldLeases().stream()
-                .filter(held ->
-                        held.lock().equals(lockName()) && held.key().equals(key) && held.fencingToken() == fencingToken)
-                .findFirst()
-                .map(keyLeaseRegistry::revoke);
+    public Duration revoke(KeyLease held) {
+        return keyLeaseRegistry.revoke(held);
+    }
+
+    /**
+     * Frees a pinned key at once, although its work may continue, and whichever pod holds it.
+     *
+     * @return whether this process or any Redis node had that pin
+     */
+    public CompletableFuture<Boolean> revokePin(Key key, String pinId) {
+        Optional<KeyLease> own =
+                heldLeasesOf(key).filter(held -> held.hasPinId(pinId)).findFirst();
+        own.ifPresent(keyLeaseRegistry::revoke);
+        return own.isPresent()
+                ? CompletableFuture.completedFuture(true)
+                : redlock.clearPinnedLease(engineLockFor(key, lock.leaseDuration()), pinId);
+    }
+
+    /** Reads the id of the key's pin from a quorum of Redis nodes; empty if the key is not pinned. */
+    public CompletableFuture<Optional<String>> readPinId(Key key) {
+        return redlock.findPinnedLease(engineLockFor(key, lock.leaseDuration()));
     }
 
     /** Reads the key's current holder in each slot from a quorum of Redis nodes. */
@@ -155,12 +188,11 @@ public final class Mutex {
     /**
      * Acquires a key. Cancelling the future ends the wait, and releases a key that was acquired at the same moment.
      *
-     * <p>A {@linkplain Caller.Kind#OWNER Dapr-style caller} cannot renew, so its {@code leaseDuration} may exceed the
-     * maximum lease duration. This process then takes a lease of the maximum duration, and renews it until the
-     * requested time has passed. It takes the maximum so that the lease survives a failure for as long as possible,
-     * because such a caller is never told that it has lost the key.
+     * <p>A pinned key is first acquired with an ordinary lease of the lock's default duration, so that a failed attempt
+     * cannot leave a pin behind.
      *
-     * @throws BadRequestException if the lease is too short or too long. The message says what is allowed
+     * @throws BadRequestException if the lease is too short or too long, or if a key of a lock with several holders is
+     *     to be pinned. The message says what is allowed
      */
     public CompletableFuture<Outcome> acquire(Key key, AcquireOptions options, Caller caller) {
         return acquire(key, new KeyRequest(options, caller, Duration.ZERO, false));
@@ -169,9 +201,11 @@ public final class Mutex {
     /** Like {@link #acquire(Key, AcquireOptions, Caller)}, for a request that may continue an earlier one. */
     public CompletableFuture<Outcome> acquire(Key key, KeyRequest request) {
         AcquireOptions options = request.options();
-        boolean spansLeases = request.caller().kind() == Caller.Kind.OWNER
-                && options.leaseDuration().compareTo(maxLeaseDuration) > 0;
-        Lock keyLock = engineLockFor(key, spansLeases ? maxLeaseDuration : options.leaseDuration());
+        if (options.isPinned() && allowsSeveralHolders()) {
+            throw new BadRequestException("a pinned key, as ShedLock takes it, needs a lock with holders: 1, but \""
+                    + lockName() + "\" allows several holders; use a separate lock");
+        }
+        Lock keyLock = engineLockFor(key, options.isPinned() ? lock.leaseDuration() : options.leaseDuration());
         BadRequestException.wrapValidation(() -> redlock.check(keyLock));
         if (keyLeaseRegistry.isStopping()) {
             return CompletableFuture.completedFuture(new Outcome.Stopping());
@@ -181,11 +215,16 @@ public final class Mutex {
         }
         CompletableFuture<Outcome> result = new CompletableFuture<>();
         AtomicBoolean decided = new AtomicBoolean();
-        KeyWait wait = newKeyWait(key, request, now(), Lock.MOST_HOLDERS, new AcquisitionListener(acquisition -> {
+        int maxHolders = options.isPinned() ? 1 : Lock.MOST_HOLDERS;
+        KeyWait wait = newKeyWait(key, request, now(), maxHolders, new AcquisitionListener(acquisition -> {
             decided.set(true);
             if (acquisition instanceof Acquisition.Acquired(var lease)) {
                 KeyLease held = registerLease(key, request, Optional.empty(), lease);
-                completeAcquisition(held, result);
+                if (held.isPinned()) {
+                    held.writePin().thenAccept(renewal -> completePinning(held, renewal, result));
+                } else {
+                    completeAcquisition(held, result);
+                }
                 return held;
             }
             keyLeaseRegistry.releasePermit();
@@ -240,7 +279,8 @@ public final class Mutex {
     private KeyWait newKeyWait(
             Key key, KeyRequest request, Tick startedAt, int maxHolders, Contender.Listener listener) {
         Supplier<Lock> currentLock = () -> {
-            Lock keyLock = engineLockFor(key, Collections.min(List.of(leaseDurationOf(request), maxLeaseDuration)));
+            Duration requested = request.options().isPinned() ? lock.leaseDuration() : leaseDurationOf(request);
+            Lock keyLock = engineLockFor(key, Collections.min(List.of(requested, maxLeaseDuration)));
             return keyLock.holders() > maxHolders ? keyLock.withHolders(maxHolders) : keyLock;
         };
         KeyWait.Timing timing = new KeyWait.Timing(startedAt, request.options().waitTimeout(), request.waitedBefore());
@@ -258,13 +298,26 @@ public final class Mutex {
         KeyResumeState state =
                 keyLeaseRegistry.newResumeState(request.options(), request.caller(), leaseDurationOf(request), group);
         KeyLease held = new KeyLease(lock, this::maxLeaseDuration, key, state, lease, keyLeaseRegistry);
-        held.saveResumeState();
+        if (!held.isPinned()) { // The next process must not resume a pin that no quorum has confirmed.
+            held.saveResumeState();
+        }
         keyLeaseRegistry.add(held);
         held.scheduleRenewalDeadline();
         if (settingsChangedSinceStart) { // The lease may have been acquired with earlier settings.
             held.applySettings(lock);
         }
         return held;
+    }
+
+    private void completePinning(KeyLease held, Renewal renewal, CompletableFuture<Outcome> result) {
+        if (renewal instanceof Renewal.Renewed && !keyLeaseRegistry.isStopping()) {
+            held.saveResumeState();
+            completeAcquisition(held, result);
+        } else {
+            held.releaseUnacknowledged();
+            List<Acquisition.NodeFault> faults = renewal instanceof Renewal.Missed missed ? missed.faults() : List.of();
+            result.complete(new Outcome.Refused(new Acquisition.NoQuorum(0, quorum(), faults)));
+        }
     }
 
     private void completeAcquisition(KeyLease held, CompletableFuture<Outcome> result) {
@@ -370,8 +423,25 @@ public final class Mutex {
      * @param autoRenew if false, the application must renew within {@code leaseDuration}, or it loses the key. If true,
      *     this process renews the key until the application releases it, {@code maxHold} is reached, or no application
      *     container is running
+     * @param pinAtLeast present if the key is {@linkplain KeyLease pinned}: for how long it stays locked even if it is
+     *     released earlier. {@code leaseDuration} is then the length of the pin, which no maximum lease limits
      */
-    public record AcquireOptions(Duration leaseDuration, Duration waitTimeout, boolean autoRenew) {}
+    public record AcquireOptions(
+            Duration leaseDuration, Duration waitTimeout, boolean autoRenew, Optional<Duration> pinAtLeast) {
+
+        /** Creates the options of an ordinary lease. */
+        public AcquireOptions(Duration leaseDuration, Duration waitTimeout, boolean autoRenew) {
+            this(leaseDuration, waitTimeout, autoRenew, Optional.empty());
+        }
+
+        public static AcquireOptions pinned(Duration atMost, Duration atLeast, Duration waitTimeout) {
+            return new AcquireOptions(atMost, waitTimeout, false, Optional.of(atLeast));
+        }
+
+        public boolean isPinned() {
+            return pinAtLeast.isPresent();
+        }
+    }
 
     /**
      * A request to acquire keys.

@@ -503,6 +503,14 @@ paths:
                 requestId:
                   type: string
                   pattern: "^[A-Za-z0-9_-]{1,64}$"
+                pinFor:
+                  description: |
+                    [Pins the key](guarantees.md#pinned-keys) for this long, from 100ms to ten years, as the provider for ShedLock does. It replaces `leaseDuration` and `autoRenew`,
+                    and needs a lock with `holders: 1`. `validForMs` is then the time until the pin ends. Use it only for work that cannot be told to stop.
+                  $ref: "#/components/schemas/Duration"
+                pinAtLeast:
+                  description: A pinned key stays locked for this long even if it is released earlier, or its pod ends. At most `pinFor`, and at most 24h.
+                  $ref: "#/components/schemas/Duration"
             example: {wait: 5s}
       responses:
         "200":
@@ -701,13 +709,16 @@ paths:
             schema:
               type: object
               additionalProperties: false
-              required: [key, fencingToken]
+              required: [key]
               properties:
                 key: {type: string}
                 fencingToken:
-                  description: The token of the lease, so that the request cannot end that of a later holder.
+                  description: The token of the lease, so that the request cannot end that of a later holder. It is required unless you send `pinId`.
                   type: integer
                   format: int64
+                pinId:
+                  description: Frees a [pinned key](guarantees.md#pinned-keys) at once, although its work cannot be told to stop. Any sidecar of the lock can do that, also for a pod that is gone. Take the id from the key's state.
+                  type: string
             example: {key: order-7, fencingToken: 1798861119736594}
       responses:
         "200":
@@ -726,7 +737,12 @@ paths:
         "400": {$ref: "#/components/responses/Mistake"}
         "403": {$ref: "#/components/responses/ForeignHost"}
         "404":
-          description: This pod has no such Mutex lock, or does not hold the key with this token.
+          description: This pod has no such Mutex lock, or does not hold the key with this token. Or the pin does not exist.
+          content:
+            application/problem+json:
+              schema: {$ref: "#/components/schemas/Problem"}
+        "409":
+          description: The key is pinned, and the request has no `pinId`.
           content:
             application/problem+json:
               schema: {$ref: "#/components/schemas/Problem"}
@@ -845,6 +861,12 @@ paths:
                     From 100ms to the maxLeaseDuration of the lock or its node set. The default is the duration that you last requested, so a new value applies to later renewals as well. A
                     shorter value moves only your own deadline. If this sidecar crashes, other pods still wait for the earlier, longer duration.
                   $ref: "#/components/schemas/Duration"
+                pinFor:
+                  description: Only for a pinned key, which needs it. It replaces the earlier time, and counts from now.
+                  $ref: "#/components/schemas/Duration"
+                pinAtLeast:
+                  description: Replaces the earlier time too. The default is 0s.
+                  $ref: "#/components/schemas/Duration"
             example: {leaseDuration: 30s}
       responses:
         "200":
@@ -863,6 +885,11 @@ paths:
         "410": {$ref: "#/components/responses/Gone"}
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/NotJson"}
+        "503":
+          description: Too few Redis nodes have confirmed a new `pinFor`. The sidecar retries it, and so may you.
+          content:
+            application/problem+json:
+              schema: {$ref: "#/components/schemas/Problem"}
   /:
     get:
       operationId: leaderName
@@ -901,20 +928,15 @@ paths:
       tags: [drop-ins]
       summary: Dapr's TryLock
       description: |
-        Use the name of a lock of mode Mutex as Dapr's store name. Dapr's resource id is a key of that lock. The call does not wait for a holder that is alive. You hold the key
-        until you unlock it or the expiry has passed, even if the sidecar restarts meanwhile. If the expiry exceeds the node set's
-        `maxLeaseDuration`, the sidecar takes a lease of `maxLeaseDuration` and renews it.
+        Use the name of a lock of mode Mutex as Dapr's store name. Dapr's resource id is a key of that lock. The call does not wait for a holder that is alive. The key is
+        [pinned](guarantees.md#pinned-keys): you hold it until you unlock it or the expiry has passed, even if the sidecar freezes, dies or is cut off, or your pod ends. The lock's `maxLeaseDuration` does not limit the expiry.
 
         Unlike in Dapr:
 
-        - **With a long expiry, you can lose the key early, and you are not notified.** That happens if the sidecar is dead, frozen or cut off from
-          most Redis nodes for `maxLeaseDuration`, one minute by default. If that would do harm, use `acquire` and its fencing token.
-        - **After the holder's sidecar has died, a call can block for one lease.** The lease is the holder's expiry or `maxLeaseDuration`, whichever is
-          shorter. Calls fail at once until that lease is due to expire. The first call after that waits for one more lease, to be certain that the holder is gone, and then succeeds.
-        - If the holder's pod shuts down gracefully, nobody can acquire the key until its expiry, but for 24 hours at most. This works like a release with `keepFor`.
-        - After a key has expired or its holder's sidecar has died, the next successful call waits for the lock's `lockDelay`, which is 0s by default.
+        - If the holder's pod shuts down gracefully within the last 24 hours of the expiry, the key counts as released with `keepFor`. It then survives a rolling restart of the Redis nodes, but cannot be revoked.
+        - If a key expires while its sidecar runs, the next successful call waits for the lock's `lockDelay`, which is 0s by default.
         - All applications that name the lock share its keys. Dapr separates them by app id, so give each application its own lock.
-        - The lock must have `holders: 1`. Otherwise the sidecar releases the key, and responds with 400.
+        - The lock must have `holders: 1`. Otherwise the sidecar responds with 400.
         - The sidecar serves only HTTP, so it works with curl and Dapr's JavaScript SDK. Dapr's SDKs for Java and Go do not work, because they use gRPC for locks.
 
         As in Dapr, the fields may also be named `resource_id`, `lock_owner` and `expiry_in_seconds`, and the expiry may be `"60"` or `60.0`.
@@ -1500,6 +1522,9 @@ components:
           format: int64
           minimum: 0
           description: How long no pod can acquire the key, because its last holder released it with `keepFor`.
+        pinId:
+          type: string
+          description: Present if the holder has [pinned the key](guarantees.md#pinned-keys).
         slots:
           type: array
           items: {$ref: "#/components/schemas/KeySlot"}

@@ -220,6 +220,38 @@ class ReplacedSidecarTest {
         assertThat(Duration.ofNanos(System.nanoTime() - askedAt)).isGreaterThan(Duration.ofMillis(validFor));
     }
 
+    /** Only the SIGTERM of a pod that is ending proves that the kubelet has stopped the application. */
+    @ParameterizedTest
+    @ValueSource(strings = {"deleted", "finished", "still running", "deleted during a replacement"})
+    void pinnedKeyEndsAtSigtermOnlyIfTheApplicationHasEnded(String situation) throws Exception {
+        Duration lease = Duration.ofSeconds(3);
+        SidecarProcess sidecar = start(lease, state);
+        String id = new JsonObject(sidecar.acquireAsync("task", "{\"pinFor\":\"1h\"}")
+                        .get()
+                        .body())
+                .getString("leaseId");
+        if (situation.endsWith("replacement")) {
+            patchImage();
+        }
+        if (situation.startsWith("deleted")) {
+            pod.resource().withGracePeriod(30).delete();
+        } else if (situation.equals("finished")) {
+            pod.reportCompleted();
+        }
+
+        sidecar.signal("TERM");
+
+        try (Redlock next = cluster.client("shop-1")) {
+            Lock key = Lock.key("orders/task", lease);
+            if (!situation.equals("deleted") && !situation.equals("finished")) {
+                assertThat(next.acquire(key, lease.multipliedBy(3))).isInstanceOf(Acquisition.HeldByAnother.class);
+                sidecar.releaseAsync(id);
+            }
+            assertThat(next.acquire(key, PATIENCE)).isInstanceOf(Acquisition.Acquired.class);
+        }
+        assertThat(sidecar.awaitExit(PATIENCE)).isZero();
+    }
+
     @Test
     void slowSidecarStillLeavesItsLeaseToTheNextProcess() throws Exception {
         SidecarProcess sidecar = start(PATIENCE, state);

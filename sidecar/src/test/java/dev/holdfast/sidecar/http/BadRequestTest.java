@@ -140,11 +140,6 @@ class BadRequestTest {
 
         assertRefused("POST /v1/locks/orders/keys/a/acquire", "{\"leaseDuration\":\"5s\"}", detail);
         assertRefused("POST /v1/locks/orders/acquire", "{\"keys\":[\"a\"],\"leaseDuration\":\"5s\"}", detail);
-        Response ofDapr = assertRefused(
-                "POST /v1.0-alpha1/lock/orders",
-                "{\"resourceId\":\"a\",\"lockOwner\":\"b\",\"expiryInSeconds\":5}",
-                detail);
-        assertThat(ofDapr.json().getString("errorCode")).isEqualTo("ERR_MALFORMED_REQUEST");
     }
 
     @Test

@@ -260,6 +260,10 @@ class OpenApiTest {
         post(413, LOCK + "/revoke", path, "x".repeat(33_000));
         post(200, LOCK + "/revoke", path, "{\"key\":\"x\",\"fencingToken\":" + token + "}");
         await().until(() -> pods.held().isEmpty());
+        JsonObject pinned = pods.acquireKey(pods.portOfA, "x", "{\"pinFor\":\"1h\"}");
+        get(200, KEY, "/v1/locks/orders/keys/x", pods.portOfA);
+        post(409, LOCK + "/revoke", path, "{\"key\":\"x\",\"fencingToken\":" + pinned.getLong("fencingToken") + "}");
+        delete(204, pinned.getString("leaseId"));
     }
 
     private void leases() throws Exception {
@@ -466,8 +470,12 @@ class OpenApiTest {
                 pods.acquireKey(pods.portOfA, "x", "{\"leaseDuration\":\"2s\"}").getString("leaseId");
         String other =
                 pods.acquireKey(pods.portOfA, "y", "{\"leaseDuration\":\"2s\"}").getString("leaseId");
+        String pin = "{\"pinFor\":\"1h\"}";
+        String pinned = pods.acquireKey(pods.portOfA, "z", pin).getString("leaseId");
         pods.cluster.server(0).kill();
         pods.cluster.server(1).kill();
+        post(503, LEASE + "/renew", "/v1/leases/" + pinned + "/renew", pin);
+        delete(204, pinned);
         HttpResponse<String> renewal = pods.post(pods.portOfA, "/v1/leases/" + id + "/renew", "");
         check("POST " + LEASE + "/renew", 200, renewal);
         assertThat(new JsonObject(renewal.body()).getBoolean("renewed")).isFalse();

@@ -1,8 +1,10 @@
 package dev.holdfast.sidecar.mutex;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import dev.holdfast.redlock.Acquisition;
+import dev.holdfast.redlock.Lease;
 import dev.holdfast.redlock.Lock;
 import dev.holdfast.redlock.Redlock;
 import dev.holdfast.redlock.Redlock.Inspection;
@@ -171,8 +173,9 @@ class ResumedKeysTest {
         Duration expiry = Duration.ofHours(2);
         Lock key = Lock.key("orders/owned", LEASE);
         KeyLease before = acquire(
-                "owned", new AcquireOptions(expiry, PATIENCE, false), new Caller(Caller.Kind.OWNER, "0".repeat(32)));
-        assertThat(before.grantValidityUntilRenewalDeadline()).isTrue();
+                "owned",
+                AcquireOptions.pinned(expiry, Duration.ZERO, PATIENCE),
+                new Caller(Caller.Kind.OWNER, "0".repeat(32)));
 
         restart();
 
@@ -187,6 +190,36 @@ class ResumedKeysTest {
                     .isInstanceOfSatisfying(
                             Acquisition.Kept.class,
                             kept -> assertThat(kept.left()).isBetween(expiry.minusMinutes(1), expiry.minus(LEASE)));
+        }
+    }
+
+    @Test
+    void keyOfAnOwnerThatAnEarlierFormatSavedGetsPinned() throws Exception {
+        Lock key = Lock.key("orders/owned", LEASE);
+        Lease saved = ((Acquisition.Acquired) redlock.acquire(key, PATIENCE)).lease();
+        saved.save("version=1 id=a asked=PT48H patience=PT0S autoRenew=false caller=OWNER digest=" + "0".repeat(32)
+                + " since=0 lease=PT48H renewedAt=" + environment.now().toText() + " known=true leaving=");
+
+        restart();
+
+        await().until(() -> redlock.findPinnedLease(key).get().isPresent());
+    }
+
+    /** A kept key lasts for 24 hours at most, so the pin stays instead. */
+    @Test
+    void longExpiryOfAnOwnerIsNotCutAtTheEndOfThePod() throws Exception {
+        acquire(
+                "owned",
+                AcquireOptions.pinned(Duration.ofDays(2), Duration.ZERO, PATIENCE),
+                new Caller(Caller.Kind.OWNER, "0".repeat(32)));
+
+        keyLeaseRegistry.close();
+        redlock.close();
+
+        try (Redlock other = cluster.client("pod-b")) {
+            Lock key = Lock.key("orders/owned", LEASE);
+            assertThat(other.acquire(key, LEASE.plusMillis(500))).isInstanceOf(Acquisition.HeldByAnother.class);
+            assertThat(other.findPinnedLease(key).get()).isPresent();
         }
     }
 

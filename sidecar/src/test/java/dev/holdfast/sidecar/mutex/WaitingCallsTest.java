@@ -184,9 +184,9 @@ class WaitingCallsTest {
         CompletableFuture<Outcome> waiting = b.ask(LONG, "6", "7");
         Duration validity = group.grantValidity();
 
-        assertThat(a.mutex.revoke(KEY, token + 1)).isEmpty();
+        assertThat(a.mutex.findHeld(KEY, token + 1)).isEmpty();
         assertThat(group.endingReason()).isEmpty();
-        assertThat(a.mutex.revoke(KEY, token)).hasValue(validity);
+        assertThat(a.mutex.findHeld(KEY, token).map(a.mutex::revoke)).hasValue(validity);
 
         nodes.advance(validity.minus(MOMENT));
         group.renew(Optional.empty());

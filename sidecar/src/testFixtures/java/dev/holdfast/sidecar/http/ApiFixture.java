@@ -3,6 +3,8 @@ package dev.holdfast.sidecar.http;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.kit.FreePorts;
+import dev.holdfast.redlock.Acquisition;
+import dev.holdfast.redlock.Lease;
 import dev.holdfast.redlock.Lock;
 import dev.holdfast.redlock.Redlock;
 import dev.holdfast.redlock.SystemEnvironment;
@@ -188,6 +190,14 @@ final class ApiFixture {
         HttpResponse<String> taken = post(port, "/v1/locks/" + lock + "/keys/" + key + "/acquire", body);
         assertThat(taken.statusCode()).as(taken.body()).isEqualTo(201);
         return new JsonObject(taken.body());
+    }
+
+    /** Pins a key of the lock {@code orders} in a process that then dies. */
+    void leavePinBehind(String key) throws Exception {
+        try (Redlock dying = cluster.client("pod-d")) {
+            var acquired = (Acquisition.Acquired) dying.acquire(Lock.key("orders/" + key, LEASE), LEASE);
+            assertThat(acquired.lease().pin(Duration.ofHours(1)).get()).isInstanceOf(Lease.Renewal.Renewed.class);
+        }
     }
 
     int waitersInB() {
