@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"strings"
 	"sync/atomic"
 	"testing"
 )
@@ -92,4 +93,48 @@ func TestRevokeExplainsASidecarsRefusal(t *testing.T) {
 func TestRevokePassesABearerTokenOnToKubectl(t *testing.T) {
 	mockKey(t, heldBy("pay-b", 17)).expectingRevocation(17, 404, `{"code":"NoSuchPath"}`).
 		expectContains("--token=secret revoke pay k+1 --token 17", 1, `kubectl --token="${TOKEN:?}" -n shop delete pod`)
+}
+
+// pinnedBy returns a state without a token, as after a restart of the Redis nodes.
+func pinnedBy(pod string) string {
+	return strings.TrimSuffix(heldBy(pod, 0), "}") + `,"pinId":"p.1"}`
+}
+
+// mockPin serves a key that is pinned until the sidecar of the pod clearer gets its revocation. The other sidecar
+// refuses such a request.
+func mockPin(t *testing.T, holder, clearer string) *mockAPIServer {
+	var isCleared atomic.Bool
+	f := newMock(t, "Mutex")
+	for _, pod := range []string{"pay-a", "pay-b"} {
+		f.on("forward "+pod, fakeSidecarFunc(t, func(target, body string) (int, string) {
+			switch {
+			case body == "" && isCleared.Load():
+				return 200, freeKey
+			case body == "":
+				return 200, pinnedBy(holder)
+			case pod == clearer && target+body == `4040/v1/locks/pay/revoke{"key":"k+1","pinId":"p.1"}`:
+				isCleared.Store(true)
+				return 200, `{"freeInMs":0}`
+			}
+			return 404, `{"code":"NoSuchPath"}`
+		}))
+	}
+	return f
+}
+
+func TestRevokeRefusesAPinWhileItsPodMayRun(t *testing.T) {
+	mockKey(t, pinnedBy("pay-b")).expectContains("revoke pay k+1", 1,
+		"pinned until its unlock", "nothing was revoked: pod pay-b still runs", "kubectl -n shop delete pod pay-b", "--force")
+	remote := strings.Replace(pinnedBy("pay-z"), `"pod"`, `"cluster":"west","pod"`, 1)
+	mockKey(t, remote).expectContains("revoke pay k+1", 1, `nothing was revoked: the pod may still run in cluster "west"`)
+}
+
+func TestRevokeClearsAPinThroughItsOwnSidecarOrAnyOther(t *testing.T) {
+	mockPin(t, "pay-b", "pay-b").expectExactOutput("revoke pay k+1 --force", 0, `
+Cleared the pin of key "k+1". Its work was not told to stop.
+The lease has ended. k+1: nobody holds it
+`)
+	mockPin(t, "pay-b", "pay-a").expectContains("revoke pay k+1 --force", 0, "If the sidecar of pay-b still runs", "nobody holds it")
+	mockPin(t, "pay-z", "pay-b").expectContains("revoke pay k+1", 0, "Cleared the pin", "nobody holds it")
+	mockPin(t, "pay-z", "").expectContains("revoke pay k+1", 1, "no sidecar has cleared the pin", "pay-a: status 404")
 }

@@ -56,6 +56,8 @@ type slotState struct {
 	} `json:"holder,omitempty"`
 	FencingToken int64 `json:"fencingToken,omitempty"`
 	KeptForMs    int64 `json:"keptForMs,omitempty"`
+	// PinID is set if the key stays locked until its caller's limit even without renewals, as with ShedLock and Dapr.
+	PinID string `json:"pinId,omitempty"`
 }
 
 // keyState is the state of one key in Redis.
@@ -169,6 +171,9 @@ func (s slotState) describe(lock cluster.Lock, now time.Time) string {
 	sentence += ", for " + rules.FormatElapsed(s.Holder.Since, now)
 	if s.FencingToken > 0 {
 		sentence += fmt.Sprintf(", with token %d", s.FencingToken)
+	}
+	if s.PinID != "" {
+		sentence += ", pinned until its unlock or its time limit"
 	}
 	return sentence
 }
