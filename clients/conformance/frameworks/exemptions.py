@@ -38,7 +38,7 @@ TESTED_ELSEWHERE = [
     Exemption("redlock/README.md", "import dev.holdfast.redlock", "ReadmeTest"),
     Exemption("redlock/README.md", "public class Book", "ReadmeTest"),
     # These tests have equivalent code, and do not read the README.
-    Exemption("clients/shedlock/README.md", "LockProvider lockProvider(", "MigrationTest, CrashTest"),
+    Exemption("clients/shedlock/README.md", "LockProvider lockProvider(", "MigrationTest, OutageTest"),
     Exemption("clients/spring/README.md", "@LeaderOnly(", "LeaderOnlyTest, SpringOrdersE2eTest"),
     Exemption("clients/spring/README.md", "@Locked(", "LockedTest, OrdersTest, SpringOrdersE2eTest"),
     Exemption("clients/spring/README.md", "OnGrantedEvent", "TermEventPublisherTest"),

@@ -366,6 +366,28 @@ public final class Holdfast implements AutoCloseable {
         return forgetWhenLost(newKeyCall(lock, key).tryAcquire(timeout));
     }
 
+    /**
+     * Acquires and pins a key, unless another holder has it. The limits of the times are those of
+     * {@link PinnedKey#extend}.
+     *
+     * @throws HoldfastException if the sidecar is unavailable or too old, or the lock allows several holders
+     * @hidden Only for Holdfast's provider for ShedLock.
+     */
+    public Optional<PinnedKey> tryPin(String lock, String key, Duration atMost, Duration atLeast)
+            throws InterruptedException {
+        String normalized = KeyNames.hashIfTooLong(key);
+        Sidecar.PinTimes times = new Sidecar.PinTimes(atMost, atLeast);
+        return new KeyCall(
+                        this,
+                        sidecar,
+                        lock,
+                        KeyNames.fenceName(lock, normalized),
+                        List.of(normalized),
+                        options -> sidecar.acquirePinned(lock, normalized, options, times))
+                .tryAcquireGrant()
+                .map(grant -> new PinnedKey(this, sidecar, lock, normalized, grant, times));
+    }
+
     /** Creates a call whose key is released when its work returns, and so before any transaction that is open now. */
     private KeyCall newCallForWork(String lock, String key) throws InterruptedException {
         KeyCall call = newKeyCall(lock, key);
@@ -505,6 +527,16 @@ public final class Holdfast implements AutoCloseable {
      */
     public void setThreadTransactions(ThreadTransactions transactions) {
         threadTransactions.set(transactions);
+    }
+
+    /** Runs the action when this thread's writable transaction has ended, or at once if it has none. */
+    void runAfterThreadTransaction(Runnable action) {
+        ThreadTransactions transactions = threadTransactions.get();
+        if (guardsRows && transactions != null && transactions.isOpen()) {
+            transactions.runAfterCompletion(action);
+        } else {
+            action.run();
+        }
     }
 
     void joinThreadTransactions(Lease lease) {

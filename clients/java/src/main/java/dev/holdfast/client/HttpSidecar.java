@@ -46,6 +46,9 @@ final class HttpSidecar implements Sidecar {
     /** The largest {@code leaseDuration} that a lock can have, which is also the largest {@code lockDelay}. */
     private static final Duration MAX_LEASE_OR_LOCK_DELAY = Duration.ofMinutes(10);
 
+    /** The shortest {@code pinFor} that the sidecar accepts. */
+    private static final Duration MIN_PIN = Duration.ofMillis(100);
+
     /**
      * The query of a standby's poll. The sidecar responds to a worker at once, whatever the query. But with
      * {@code until}, a lock of mode Shards rejects the poll, instead of moving shards to a caller that will never work
@@ -148,12 +151,26 @@ final class HttpSidecar implements Sidecar {
 
     @Override
     public CompletableFuture<Response> acquire(String lock, String key, WaitOptions waitOptions) {
+        return acquireKey(lock, key, "", waitOptions);
+    }
+
+    @Override
+    public CompletableFuture<Response> acquirePinned(String lock, String key, WaitOptions waitOptions, PinTimes times) {
+        return acquireKey(lock, key, pinTimesAsJsonFields(times) + ",", waitOptions);
+    }
+
+    private CompletableFuture<Response> acquireKey(String lock, String key, String fields, WaitOptions waitOptions) {
         return acquire(
                 lock,
                 newPostRequest(
                         lockPath(lock) + "/keys/" + urlEncode(key) + "/acquire",
-                        "{" + waitOptionsAsJsonFields(waitOptions) + "}"),
+                        "{" + fields + waitOptionsAsJsonFields(waitOptions) + "}"),
                 waitOptions);
+    }
+
+    private static String pinTimesAsJsonFields(PinTimes times) {
+        Duration atMost = times.atMost().compareTo(MIN_PIN) > 0 ? times.atMost() : MIN_PIN;
+        return "\"pinFor\":\"" + atMost + "\",\"pinAtLeast\":\"" + times.atLeast() + '"';
     }
 
     @Override
@@ -258,11 +275,17 @@ final class HttpSidecar implements Sidecar {
 
     @Override
     public CompletableFuture<Response> renew(String lock, Held held) {
-        if (held.leaseId().isEmpty()) {
-            return pollLeadership(lock, "");
-        }
+        return held.leaseId().isEmpty() ? pollLeadership(lock, "") : renewKey(held, "{}");
+    }
+
+    @Override
+    public CompletableFuture<Response> extendPin(String lock, Held held, PinTimes times) {
+        return renewKey(held, "{" + pinTimesAsJsonFields(times) + "}");
+    }
+
+    private CompletableFuture<Response> renewKey(Held held, String json) {
         return sendAsync(
-                newPostRequest("/v1/leases/" + held.leaseId() + "/renew", "{}").timeout(REQUEST_TIMEOUT),
+                newPostRequest("/v1/leases/" + held.leaseId() + "/renew", json).timeout(REQUEST_TIMEOUT),
                 (status, body) -> switch (status) {
                     case 200 -> parseHeld(body);
                     case 404, 410 -> parseNotHeld(body);
@@ -275,16 +298,6 @@ final class HttpSidecar implements Sidecar {
         return sendAsync(
                 newRequest(lockPath(lock) + "/keys/" + urlEncode(key)).timeout(REQUEST_TIMEOUT),
                 (status, body) -> status == 200 ? new Response.KeyState(body.has("slots")) : null);
-    }
-
-    @Override
-    public CompletableFuture<Response> inspectLease(Held held) {
-        return sendAsync(
-                newRequest("/v1/leases/" + held.leaseId()).timeout(REQUEST_TIMEOUT), (status, body) -> switch (status) {
-                    case 200 -> parseHeld(body);
-                    case 404, 410 -> parseNotHeld(body);
-                    default -> null;
-                });
     }
 
     @Override
@@ -511,7 +524,7 @@ final class HttpSidecar implements Sidecar {
         if (code.equals("LockHasShards")) {
             return new HoldfastException(detail + ", or in Java with holdfast.shards(lock).run", null);
         }
-        if (code.equals("NoSuchPath")) {
+        if (code.equals("NoSuchPath") || detail.startsWith("unknown field")) {
             return new HoldfastException(
                     "the sidecar is too old for this call; upgrade Holdfast, and restart the pod", null);
         }
@@ -530,7 +543,6 @@ final class HttpSidecar implements Sidecar {
                 json.text("handingOver").equals("true"),
                 json.has("slot"),
                 tokens.fields().keySet().stream().collect(Collectors.toMap(key -> key, tokens::number)),
-                Duration.ofMillis(json.number("maxHoldMs")),
                 parseEnding(json.text("ending")));
     }
 

@@ -2,6 +2,7 @@ package dev.holdfast.client;
 
 import static dev.holdfast.client.InMemoryLocks.LEASE_DURATION;
 
+import dev.holdfast.client.Sidecar.PinTimes;
 import dev.holdfast.client.Sidecar.Response;
 import dev.holdfast.client.Sidecar.Response.Held;
 import dev.holdfast.client.Sidecar.Response.NotHeld;
@@ -33,8 +34,9 @@ final class InMemoryLock {
      */
     private long lastFencingToken = ChronoUnit.MICROS.between(Instant.EPOCH, Instant.now());
 
-    // These three deadlines are readings of System.nanoTime.
+    // These deadlines are readings of System.nanoTime.
     private long blockedByKeepForUntilNanos = System.nanoTime();
+    private long pinnedAtLeastUntilNanos = System.nanoTime();
     private long expiresAtNanos;
     private long handOverDeadlineNanos;
 
@@ -125,11 +127,27 @@ final class InMemoryLock {
                 current.isHandingOver());
     }
 
-    synchronized void release(Held grant, Duration keepFor) {
+    /** Holds the key for these times from now, without renewals. A key that was handed over is released instead. */
+    synchronized Response pin(Held grant, PinTimes times) {
+        long nowNanos = System.nanoTime();
+        Held current = currentGrantMatching(grant);
+        if (current == null || current.isHandingOver() || expiresAtNanos - nowNanos <= 0) {
+            release(grant, Duration.ZERO);
+            return new NotHeld("it has ended", false);
+        }
+        expiresAtNanos = nowNanos + times.atMost().toNanos();
+        pinnedAtLeastUntilNanos = nowNanos + times.atLeast().toNanos();
+        releaseIfExpiredOrScheduleCheck(grant);
+        return grant;
+    }
+
+    synchronized void release(Held grant, Duration requestedKeepFor) {
         if (currentGrantMatching(grant) == null) {
             return;
         }
         currentGrant = null;
+        Duration keepFor =
+                Duration.ofNanos(Math.max(requestedKeepFor.toNanos(), pinnedAtLeastUntilNanos - System.nanoTime()));
         if (!keepFor.isZero()) {
             blockedByKeepForUntilNanos = System.nanoTime() + keepFor.toNanos();
             schedule(keepFor.toNanos(), this::grantToNextWaiter);

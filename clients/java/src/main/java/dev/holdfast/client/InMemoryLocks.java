@@ -118,6 +118,20 @@ public final class InMemoryLocks {
         }
 
         @Override
+        public CompletableFuture<Response> acquirePinned(
+                String lock, String key, WaitOptions waitOptions, PinTimes times) {
+            return acquire(lock, key, waitOptions)
+                    .thenApply(response ->
+                            response instanceof Held held ? lockFor(lock, key).pin(held, times) : response);
+        }
+
+        @Override
+        public CompletableFuture<Response> extendPin(String lock, Held held, PinTimes times) {
+            return CompletableFuture.completedFuture(
+                    lockFor(lock, held.leaseId()).pin(held, times));
+        }
+
+        @Override
         public CompletableFuture<Response> acquireAll(String lock, List<String> keys, WaitOptions waitOptions) {
             CompletableFuture<Response> all = new CompletableFuture<>();
             acquireRemainingKeys(
@@ -135,16 +149,7 @@ public final class InMemoryLocks {
             Duration waited = Duration.ofNanos(System.nanoTime() - startedAtNanos);
             if (tokens.size() == keys.size()) {
                 all.complete(new Held(
-                        waitOptions.requestId(),
-                        0,
-                        0,
-                        waited,
-                        LEASE_DURATION,
-                        false,
-                        false,
-                        tokens,
-                        Duration.ZERO,
-                        Ending.NONE));
+                        waitOptions.requestId(), 0, 0, waited, LEASE_DURATION, false, false, tokens, Ending.NONE));
                 return;
             }
             String key = keys.get(tokens.size());

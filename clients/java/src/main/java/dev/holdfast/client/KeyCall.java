@@ -146,6 +146,21 @@ final class KeyCall {
                 .lease();
     }
 
+    /** Like {@link #tryAcquire()}, but returns the sidecar's grant, which nothing renews. */
+    Optional<Held> tryAcquireGrant() throws InterruptedException {
+        try {
+            Response response =
+                    sendNewRequest(WaitOptions.waitingOnlyIfRenewalIsOverdue()).response();
+            if (response instanceof Response.DuplicateRequest) {
+                throw new HoldfastException(
+                        "the key was granted, but its time had passed before the answer came", null);
+            }
+            return response instanceof Held held ? Optional.of(held) : Optional.empty();
+        } catch (HoldfastException e) {
+            throw e.about(description);
+        }
+    }
+
     private Result sendThroughQueues(QueueKind kind, AcquireAttempt attempt, AcquireAttempt nonWaitingAttempt)
             throws InterruptedException {
         return namingKeysInErrors(() -> newQueuedCall().sendThroughQueues(kind, maxWait, attempt, nonWaitingAttempt));

@@ -11,7 +11,6 @@ import java.time.Duration;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
-import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
@@ -78,9 +77,6 @@ public final class Lease implements AutoCloseable {
     /** Completes when the release has succeeded, or was given up. */
     private final CompletableFuture<Void> releaseEndedFuture = new CompletableFuture<>();
 
-    /** Null for a leadership, a shard, and a single key of a multi-key lease. */
-    private volatile @Nullable LeaseEndCheck endCheck;
-
     /** Why the lease ends, as the sidecar has last reported it. */
     private volatile Ending ending;
 
@@ -89,9 +85,6 @@ public final class Lease implements AutoCloseable {
 
     /** The thread that has closed this lease inside a transaction, at whose end it is released. */
     private volatile @Nullable Thread threadAwaitingCommit;
-
-    /** The lock's {@code maxHold}, as the sidecar has last reported it; zero if there is none. */
-    private volatile Duration maxHold;
 
     private volatile @Nullable Future<?> nextRenewal;
     private volatile @Nullable Future<?> nextDeadlineCheck;
@@ -160,7 +153,6 @@ public final class Lease implements AutoCloseable {
         this.timer = timer;
         this.clientOpenLeases = clientOpenLeases;
         clientOpenLeases.add(this);
-        maxHold = answer.maxHold();
         longestGrantedValidity = answer.validFor();
         validUntilNanos =
                 sentAtNanos + answer.waited().plus(longestGrantedValidity).toNanos();
@@ -232,7 +224,6 @@ public final class Lease implements AutoCloseable {
     /** Starts to renew the lease of a key. */
     void startRenewing(Sidecar sidecar, String lock) {
         Supplier<CompletableFuture<Response>> request = () -> sidecar.renew(lock, initialGrant);
-        endCheck = new LeaseEndCheck(sidecar, initialGrant);
         unsubscribeFromLeaseEvents = sidecar.subscribeToLease(lock, initialGrant, () -> renew(request));
         nextRenewal = schedule(renewalOrPollInterval(), () -> renewAndReschedule(request));
     }
@@ -253,7 +244,7 @@ public final class Lease implements AutoCloseable {
     /**
      * Returns whether the lock allowed several holders when this lease was acquired.
      *
-     * @hidden Only for Holdfast's provider for ShedLock and its registry for Spring Integration.
+     * @hidden Only for Holdfast's registry for Spring Integration.
      */
     public boolean allowsSeveralHolders() {
         return initialGrant.allowsSeveralHolders();
@@ -335,48 +326,9 @@ public final class Lease implements AutoCloseable {
         new Thread(task, "holdfast-lost").start();
     }
 
-    /**
-     * Returns the {@code maxHold} of a key's lock, as of the last renewal. Empty if the lock has none, or if this is not
-     * the lease of a single key.
-     *
-     * @hidden Only for Holdfast's provider for ShedLock.
-     */
-    public Optional<Duration> maxHold() {
-        return Optional.of(maxHold).filter(limit -> !limit.isZero());
-    }
-
-    /**
-     * Returns whether this key was lost because of the lock's {@code maxHold}, or because it was revoked. This can block
-     * until the lease expires. Call it before {@link #close}.
-     *
-     * @throws HoldfastException if the sidecar does not respond
-     * @hidden Only for Holdfast's provider for ShedLock.
-     */
-    public boolean wasEndedByMaxHoldOrRevocation() throws InterruptedException {
-        LeaseEndCheck check = endCheck;
-        if (check != null) {
-            // If the sidecar reports that the lease is still valid, extend the local deadline. Otherwise close() would
-            // consider the lease expired, and would not release it.
-            Ending reported = check.awaitEnding(longestGrantedValidity, this::extendDeadline);
-            if (reported != Ending.NONE) {
-                recordEnding(reported);
-            }
-        }
-        return ending == Ending.MAX_HOLD || wasRevoked();
-    }
-
-    /**
-     * Returns whether the sidecar has reported that this lease was revoked. It never blocks.
-     *
-     * @hidden Only for Holdfast's provider for ShedLock.
-     */
-    public boolean wasRevoked() {
-        return ending == Ending.REVOKED;
-    }
-
     /** A revocation is final, while a raised {@code maxHold} lets the lease continue. */
     private synchronized void recordEnding(Ending reported) {
-        if (!wasRevoked()) {
+        if (ending != Ending.REVOKED) {
             ending = reported;
         }
     }
@@ -592,7 +544,6 @@ public final class Lease implements AutoCloseable {
         return request.get().whenComplete((response, failure) -> {
             if (failure == null) {
                 if (response instanceof Held held) {
-                    maxHold = held.maxHold();
                     recordEnding(held.ending());
                 } else if (response instanceof NotHeld ended && ended.ending() != Ending.NONE) {
                     recordEnding(ended.ending());

@@ -31,6 +31,9 @@ interface Sidecar {
 
     CompletableFuture<Response> acquire(String lock, String key, WaitOptions waitOptions);
 
+    /** Acquires a key that stays held without renewals; see {@link PinnedKey}. */
+    CompletableFuture<Response> acquirePinned(String lock, String key, WaitOptions waitOptions, PinTimes times);
+
     /** Acquires all of these distinct keys, or none. */
     CompletableFuture<Response> acquireAll(String lock, List<String> keys, WaitOptions waitOptions);
 
@@ -54,14 +57,8 @@ interface Sidecar {
      */
     CompletableFuture<Response> renew(String lock, Held held);
 
-    /**
-     * Queries whether a key's lease is still held, or else why it has ended, without renewing it. The default
-     * implementation serves the in-memory locks, which have no maximum hold time ({@code maxHold}). It always returns
-     * {@link Response.NotHeld} with the ending {@code OTHER}.
-     */
-    default CompletableFuture<Response> inspectLease(Held held) {
-        return CompletableFuture.completedFuture(new Response.NotHeld("it has ended", false, Ending.OTHER));
-    }
+    /** Replaces the times of a pinned key. The response says whether this pod still holds it. */
+    CompletableFuture<Response> extendPin(String lock, Held held, PinTimes times);
 
     /**
      * Releases a key or a leadership. The future completes when another pod can acquire it. With a positive
@@ -179,6 +176,17 @@ interface Sidecar {
         }
     }
 
+    /** For how long a pinned key is held at most, and for how long it stays locked even if it is released earlier. */
+    record PinTimes(Duration atMost, Duration atLeast) {
+
+        /** The longest time that the sidecar accepts. */
+        private static final Duration MAX_PIN = Duration.ofDays(3650);
+
+        public PinTimes {
+            atMost = atMost.compareTo(MAX_PIN) < 0 ? atMost : MAX_PIN;
+        }
+    }
+
     /** Why the lease of a key has ended, or will end with its current validity. */
     enum Ending {
         /** The lease continues, or the sidecar does not know the reason: it has restarted, or has yet to record it. */
@@ -201,7 +209,6 @@ interface Sidecar {
          * @param isHandingOver whether a hand-over has begun, so that the work must stop
          * @param allowsSeveralHolders whether the lock allows several holders
          * @param fencingTokens by key, if several were acquired at once; otherwise empty
-         * @param maxHold how long a key may be held; zero if the lock has no limit
          * @param ending why this validity is the last one, if it is
          */
         record Held(
@@ -213,7 +220,6 @@ interface Sidecar {
                 boolean isHandingOver,
                 boolean allowsSeveralHolders,
                 Map<String, Long> fencingTokens,
-                Duration maxHold,
                 Ending ending)
                 implements Response {
 
@@ -224,17 +230,7 @@ interface Sidecar {
                     Duration waited,
                     Duration validFor,
                     boolean isHandingOver) {
-                this(
-                        leaseId,
-                        fencingToken,
-                        slot,
-                        waited,
-                        validFor,
-                        isHandingOver,
-                        false,
-                        Map.of(),
-                        Duration.ZERO,
-                        Ending.NONE);
+                this(leaseId, fencingToken, slot, waited, validFor, isHandingOver, false, Map.of(), Ending.NONE);
             }
         }
 

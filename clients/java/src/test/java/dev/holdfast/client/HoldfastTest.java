@@ -193,7 +193,7 @@ class HoldfastTest {
     @Test
     void nestedCallIsRefusedOnALockWithSeveralHolders() {
         Holdfast holdfast = client((_, _) -> CompletableFuture.completedFuture(
-                new Held("id", 1, 1, Duration.ZERO, LONG, false, true, Map.of(), Duration.ZERO, Ending.NONE)));
+                new Held("id", 1, 1, Duration.ZERO, LONG, false, true, Map.of(), Ending.NONE)));
 
         assertThatThrownBy(
                         () -> holdfast.withKey("pairs", "k", LONG, _ -> holdfast.withKey("pairs", "k", LONG, _ -> {})))
@@ -250,7 +250,6 @@ class HoldfastTest {
                                         false,
                                         false,
                                         Map.of(),
-                                        Duration.ZERO,
                                         method.equals("renew") ? announced : Ending.NONE)),
                 renew::set);
 

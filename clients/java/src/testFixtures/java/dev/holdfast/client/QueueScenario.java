@@ -125,8 +125,7 @@ final class QueueScenario implements Sidecar {
 
         Held grant() {
             Map<String, Long> tokens = keys.stream().collect(Collectors.toMap(key -> key, key -> 1L));
-            return new Held(
-                    name, 1, 0, Duration.ZERO, Duration.ofHours(1), false, false, tokens, Duration.ZERO, Ending.NONE);
+            return new Held(name, 1, 0, Duration.ZERO, Duration.ofHours(1), false, false, tokens, Ending.NONE);
         }
     }
 
@@ -145,6 +144,16 @@ final class QueueScenario implements Sidecar {
         events.add(call.name + " send " + kind);
         call.response = clock.newFuture();
         return call.response;
+    }
+
+    @Override
+    public CompletableFuture<Response> acquirePinned(String lock, String key, WaitOptions waitOptions, PinTimes times) {
+        throw new UnsupportedOperationException();
+    }
+
+    @Override
+    public CompletableFuture<Response> extendPin(String lock, Held held, PinTimes times) {
+        throw new UnsupportedOperationException();
     }
 
     @Override

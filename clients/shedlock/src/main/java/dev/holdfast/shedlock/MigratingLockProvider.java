@@ -1,15 +1,16 @@
 package dev.holdfast.shedlock;
 
+import dev.holdfast.client.PinnedKey;
 import dev.holdfast.client.Quoting;
 import java.time.Duration;
+import java.util.Collections;
+import java.util.List;
 import java.util.Optional;
 import net.javacrumbs.shedlock.core.AbstractSimpleLock;
-import net.javacrumbs.shedlock.core.ClockProvider;
 import net.javacrumbs.shedlock.core.ExtensibleLockProvider;
 import net.javacrumbs.shedlock.core.LockConfiguration;
 import net.javacrumbs.shedlock.core.LockProvider;
 import net.javacrumbs.shedlock.core.SimpleLock;
-import net.javacrumbs.shedlock.support.KeepAliveLockProvider;
 import net.javacrumbs.shedlock.support.LockException;
 
 /**
@@ -29,8 +30,6 @@ public final class MigratingLockProvider implements ExtensibleLockProvider {
      * {@code lockAtMostFor} is shorter. Connection pools commonly wait 30 s for a connection.
      */
     private static final Duration MIN_HOLD_TIME_WHILE_AWAITING_PREVIOUS_PROVIDER = Duration.ofMinutes(1);
-
-    private static final Duration UNLIMITED_LOCK_DURATION = Duration.ofDays(36_500);
 
     private final HoldfastLockProvider holdfastProvider;
     private final LockProvider previousProvider;
@@ -60,15 +59,12 @@ public final class MigratingLockProvider implements ExtensibleLockProvider {
     @Override
     public Optional<SimpleLock> lock(LockConfiguration terms) {
         HoldfastLockProvider.requireSupportedLockAtLeastFor(terms);
-        Duration atMost = holdfastLockAtMostFor(terms);
-        Optional<SimpleLock> provisional = holdfastProvider.lock(new LockConfiguration(
-                ClockProvider.now(),
-                terms.getName(),
-                atMost.compareTo(MIN_HOLD_TIME_WHILE_AWAITING_PREVIOUS_PROVIDER) > 0
-                        ? atMost
-                        : MIN_HOLD_TIME_WHILE_AWAITING_PREVIOUS_PROVIDER,
-                Duration.ZERO));
-        if (provisional.isEmpty()) {
+        Duration provisional =
+                Collections.max(List.of(terms.getLockAtMostFor(), MIN_HOLD_TIME_WHILE_AWAITING_PREVIOUS_PROVIDER));
+        PinnedKey key = holdfastProvider
+                .tryPin(terms.getName(), provisional, Duration.ZERO)
+                .orElse(null);
+        if (key == null) {
             return Optional.empty();
         }
         Optional<SimpleLock> lockOfPreviousProvider = Optional.empty();
@@ -76,34 +72,29 @@ public final class MigratingLockProvider implements ExtensibleLockProvider {
             lockOfPreviousProvider = previousProvider.lock(terms);
         } finally {
             if (lockOfPreviousProvider.isEmpty()) {
-                provisional.get().unlock();
+                key.release();
             }
         }
         if (lockOfPreviousProvider.isEmpty()) {
             return Optional.empty();
         }
-        // Extend Holdfast's lock to restart its lockAtMostFor and lockAtLeastFor timers. Both timers then start later
-        // than those of the previous provider's lock, so Holdfast's lock is the last to become free.
-        Optional<SimpleLock> holdfastLock = provisional.get().extend(atMost, terms.getLockAtLeastFor());
-        if (holdfastLock.isEmpty()) {
-            LockException lost = new LockException("cannot lock " + Quoting.quote(terms.getName())
-                    + ": Holdfast's lock was lost while the previous provider took its own; see the earlier warning");
+        try {
+            // Restart the times of Holdfast's lock. They then begin later than those of the previous provider's lock,
+            // so Holdfast's lock is the last to become free.
+            if (!HoldfastLockProvider.extend(key, terms)) {
+                throw new LockException("cannot lock " + Quoting.quote(terms.getName())
+                        + ": Holdfast's lock has ended while the previous provider took its own");
+            }
+        } catch (LockException failure) {
+            key.release();
             try {
                 unlockPreviousProviderForSkippedTask(lockOfPreviousProvider.get(), terms);
             } catch (RuntimeException e) {
-                lost.addSuppressed(e);
+                failure.addSuppressed(e);
             }
-            throw lost;
+            throw failure;
         }
-        return Optional.of(new CombinedLock(holdfastLock.get(), lockOfPreviousProvider.get(), terms));
-    }
-
-    /**
-     * Returns the {@code lockAtMostFor} of Holdfast's lock. A {@link KeepAliveLockProvider} holds its lock beyond the
-     * configured value, so in that case Holdfast's lock must not expire either.
-     */
-    private Duration holdfastLockAtMostFor(LockConfiguration config) {
-        return previousProvider instanceof KeepAliveLockProvider ? UNLIMITED_LOCK_DURATION : config.getLockAtMostFor();
+        return Optional.of(new CombinedLock(key, lockOfPreviousProvider.get(), terms));
     }
 
     /**
@@ -122,47 +113,50 @@ public final class MigratingLockProvider implements ExtensibleLockProvider {
         extended.ifPresent(SimpleLock::unlock);
     }
 
-    private static final class CombinedLock extends AbstractSimpleLock {
+    private final class CombinedLock extends AbstractSimpleLock {
 
-        private final SimpleLock holdfastLock;
-        private final SimpleLock lockOfPreviousProvider;
+        private final PinnedKey key;
+        private final KeyKeeper keeper;
+        private SimpleLock lockOfPreviousProvider;
 
-        CombinedLock(SimpleLock holdfastLock, SimpleLock lockOfPreviousProvider, LockConfiguration config) {
+        CombinedLock(PinnedKey key, SimpleLock lockOfPreviousProvider, LockConfiguration config) {
             super(config);
-            this.holdfastLock = holdfastLock;
+            this.key = key;
             this.lockOfPreviousProvider = lockOfPreviousProvider;
+            this.keeper = KeyKeeper.start(key, previousProvider, config);
         }
 
         /** Unlocks in reverse order, so that a pod that gets Holdfast's lock also finds the other one free. */
         @Override
         protected void doUnlock() {
+            keeper.stop();
             try {
                 lockOfPreviousProvider.unlock();
             } finally {
-                holdfastLock.unlock();
+                key.release();
             }
         }
 
         /**
-         * Extends both locks. If the previous provider throws, both stay as they were. If either extension is refused,
-         * the other lock is released.
+         * Extends both locks. If either provider throws, the caller can still unlock both. If either extension is
+         * refused, the other lock is released.
          */
         @Override
         protected Optional<SimpleLock> doExtend(LockConfiguration config) {
             HoldfastLockProvider.requireSupportedLockAtLeastFor(config);
             Optional<SimpleLock> extendedPrevious =
                     lockOfPreviousProvider.extend(config.getLockAtMostFor(), config.getLockAtLeastFor());
+            keeper.stop();
             if (extendedPrevious.isEmpty()) {
-                holdfastLock.unlock();
+                key.release();
                 return Optional.empty();
             }
-            Optional<SimpleLock> extendedHoldfast =
-                    holdfastLock.extend(config.getLockAtMostFor(), config.getLockAtLeastFor());
-            if (extendedHoldfast.isEmpty()) {
-                extendedPrevious.get().unlock();
+            lockOfPreviousProvider = extendedPrevious.get(); // ShedLock forbids any further use of the old object.
+            if (!HoldfastLockProvider.extend(key, config)) {
+                lockOfPreviousProvider.unlock();
                 return Optional.empty();
             }
-            return Optional.of(new CombinedLock(extendedHoldfast.get(), extendedPrevious.get(), config));
+            return Optional.of(new CombinedLock(key, lockOfPreviousProvider, config));
         }
     }
 }

@@ -1,9 +1,11 @@
 package dev.holdfast.shedlock;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import dev.holdfast.client.InMemoryLocks;
 import java.time.Duration;
+import java.util.Optional;
 import net.javacrumbs.shedlock.core.ClockProvider;
 import net.javacrumbs.shedlock.core.LockConfiguration;
 import net.javacrumbs.shedlock.core.SimpleLock;
@@ -11,16 +13,20 @@ import org.junit.jupiter.api.Test;
 
 class ExtendTest {
 
-    /** The time is so short that the timer is often late. */
-    @Test
-    void aLockIsNotExtendedAfterLockAtMostFor() {
-        HoldfastLockProvider provider = new HoldfastLockProvider(new InMemoryLocks().pod(), "orders");
-        for (int i = 0; i < 100; i++) {
-            SimpleLock lock = provider.lock(
-                            new LockConfiguration(ClockProvider.now(), "nightly", Duration.ofNanos(1), Duration.ZERO))
-                    .orElseThrow();
+    private static final Duration HOUR = Duration.ofHours(1);
 
-            assertThat(lock.extend(Duration.ofHours(1), Duration.ZERO)).isEmpty();
-        }
+    @Test
+    void lockIsNotExtendedAfterLockAtMostFor() {
+        HoldfastLockProvider provider = new HoldfastLockProvider(new InMemoryLocks().pod(), "orders");
+        SimpleLock overrun = provider.lock(terms(Duration.ofNanos(1))).orElseThrow();
+        SimpleLock next = await().until(() -> provider.lock(terms(HOUR)), Optional::isPresent)
+                .orElseThrow();
+
+        assertThat(overrun.extend(HOUR, Duration.ZERO)).isEmpty();
+        assertThat(next.extend(HOUR, Duration.ZERO)).isPresent();
+    }
+
+    private static LockConfiguration terms(Duration atMost) {
+        return new LockConfiguration(ClockProvider.now(), "nightly", atMost, Duration.ZERO);
     }
 }

@@ -10,18 +10,21 @@ import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.atomic.AtomicInteger;
 import net.javacrumbs.shedlock.core.ClockProvider;
 import net.javacrumbs.shedlock.core.LockConfiguration;
 import net.javacrumbs.shedlock.core.LockProvider;
 import net.javacrumbs.shedlock.core.SimpleLock;
 import net.javacrumbs.shedlock.support.KeepAliveLockProvider;
 import net.javacrumbs.shedlock.support.LockException;
+import net.javacrumbs.shedlock.util.TrackingLockProviderWrapper;
 import org.junit.jupiter.api.Test;
 
 /** Tests that a task has both locks or neither, whichever provider refuses or fails. */
 class MigratingLockProviderTest {
 
     private static final Duration HOUR = Duration.ofHours(1);
+    private static final Duration SHORT = Duration.ofSeconds(1);
 
     private final RuntimeException databaseDown = new IllegalStateException("the database is down");
 
@@ -84,21 +87,14 @@ class MigratingLockProviderTest {
 
     @Test
     void taskDoesNotBeginIfHoldfastsLockIsLostWhileTheOldProviderIsSlow() {
-        try (ProviderLog log = new ProviderLog()) {
-            LockProvider slow = new MigratingLockProvider(ours, terms -> {
-                Optional<SimpleLock> lock = old.lock(terms);
-                client.close(); // Prevents the reacquisition.
-                locks.handOver("jobs");
-                log.awaitMessage("cannot be acquired again");
-                Thread.currentThread().interrupt(); // Ends the wait for it.
-                return lock;
-            });
+        LockProvider slow = new MigratingLockProvider(ours, terms -> {
+            locks.handOver("jobs");
+            return old.lock(terms);
+        });
 
-            assertThatThrownBy(() -> slow.lock(terms(HOUR))).hasMessageContaining("was lost");
-            assertThat(Thread.interrupted()).isTrue();
-            assertThat(isFree(old)).isTrue();
-            assertThat(isFree(otherPod)).isTrue();
-        }
+        assertThatThrownBy(() -> slow.lock(terms(HOUR))).hasMessageContaining("has ended");
+        assertThat(isFree(old)).isTrue();
+        assertThat(isFree(otherPod)).isTrue();
     }
 
     @Test
@@ -121,23 +117,50 @@ class MigratingLockProviderTest {
     void extensionThatTheOldProviderRefusesFreesHoldfastsLock() {
         LockProvider expiring = new MigratingLockProvider(ours, _ -> old.lock(terms(Duration.ZERO, Duration.ZERO)));
 
-        assertThat(expiring.lock(terms(Duration.ZERO)).orElseThrow().extend(HOUR, HOUR))
-                .isEmpty();
+        SimpleLock running = expiring.lock(terms(Duration.ZERO)).orElseThrow();
+        await().until(() -> isFree(old));
+
+        assertThat(running.extend(HOUR, HOUR)).isEmpty();
         assertThat(isFree(otherPod)).isTrue();
     }
 
     @Test
     void extensionThatHoldfastRefusesFreesTheOldLock() {
-        SimpleLock running = new MigratingLockProvider(ours, _ -> old.lock(terms(Duration.ZERO)))
-                .lock(terms(Duration.ZERO, Duration.ZERO))
-                .orElseThrow();
+        SimpleLock running = both.lock(terms(Duration.ZERO)).orElseThrow();
+        locks.handOver("jobs");
 
         assertThat(running.extend(HOUR, Duration.ZERO)).isEmpty();
         assertThat(isFree(old)).isTrue();
     }
 
     @Test
-    void holdfastsLockOutlastsLockAtMostForIfTheOldOneIsKeptAlive() {
+    void bothLocksOfATaskThatOverrunsEnd() {
+        assertThat(both.lock(terms(SHORT, Duration.ZERO))).isPresent();
+
+        await().until(() -> isFree(otherPod) && isFree(old));
+    }
+
+    /** A failure does not show that the old lock has expired. */
+    @Test
+    void holdfastsLockOfATaskThatOverrunsStaysWhileTheOldProviderFails() {
+        AtomicInteger calls = new AtomicInteger();
+        SimpleLock running = new MigratingLockProvider(ours, terms -> {
+                    if (calls.incrementAndGet() > 1) {
+                        throw databaseDown;
+                    }
+                    return old.lock(terms);
+                })
+                .lock(terms(SHORT, Duration.ZERO))
+                .orElseThrow();
+
+        await().until(() -> calls.get() > 3);
+
+        assertThat(isFree(otherPod)).isFalse();
+        running.unlock();
+    }
+
+    @Test
+    void holdfastsLockOutlastsLockAtMostForIfAWrappedOldOneIsKeptAlive() {
         try (ScheduledExecutorService extender = Executors.newSingleThreadScheduledExecutor()) {
             // ShedLock's class refuses less than 30 s.
             LockProvider keptAlive = new KeepAliveLockProvider(old::lock, extender) {
@@ -146,12 +169,14 @@ class MigratingLockProviderTest {
                     return super.lock(terms(Duration.ZERO));
                 }
             };
-            SimpleLock running = new MigratingLockProvider(ours, keptAlive)
-                    .lock(terms(Duration.ZERO, Duration.ZERO))
+            TrackingLockProviderWrapper wrapped = new TrackingLockProviderWrapper(keptAlive);
+            SimpleLock running = new MigratingLockProvider(ours, wrapped)
+                    .lock(terms(SHORT, Duration.ZERO))
                     .orElseThrow();
 
-            await().during(Duration.ofMillis(300)).until(() -> !isFree(otherPod));
+            await().during(SHORT.multipliedBy(3)).until(() -> !isFree(otherPod));
             running.unlock();
+            assertThat(wrapped.getActiveLocks()).isEmpty();
             assertThat(isFree(otherPod)).isTrue();
         }
     }

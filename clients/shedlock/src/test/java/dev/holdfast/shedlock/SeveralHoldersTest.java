@@ -16,7 +16,7 @@ class SeveralHoldersTest {
 
     /** The third attempt would find both slots held if a refused key were not released. */
     @Test
-    void providerReleasesTheKeyAndFails() throws Exception {
+    void providerFailsAndHoldsNothing() throws Exception {
         LockConfiguration task =
                 new LockConfiguration(ClockProvider.now(), "nightly", Duration.ofMinutes(1), Duration.ZERO);
         try (Pods pods = new Pods(1)) {

@@ -3,22 +3,28 @@ package dev.holdfast.shedlock;
 import dev.holdfast.client.Holdfast;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.List;
+import java.util.stream.Stream;
 import net.javacrumbs.shedlock.core.ClockProvider;
 import net.javacrumbs.shedlock.core.LockConfiguration;
+import net.javacrumbs.shedlock.core.SimpleLock;
+import org.springframework.jdbc.datasource.DriverManagerDataSource;
 
-/** A program that holds the lock of the task {@code endless} in each DistributedLock that it is given, until its input closes. */
+/** A program that holds the lock of the task {@code endless} in Holdfast and in a table, until its input closes. */
 final class EndlessTask {
 
     private EndlessTask() {}
 
-    static void main(String[] locks) throws IOException {
-        Holdfast holdfast = Holdfast.connect();
-        for (String lock : locks) {
-            var _ = new HoldfastLockProvider(holdfast, lock)
-                    .lock(new LockConfiguration(ClockProvider.now(), "endless", Duration.ofHours(1), Duration.ZERO))
-                    .orElseThrow();
-        }
-        IO.println("the tasks run");
+    static void main(String[] jdbcUrl) throws IOException {
+        LockConfiguration terms =
+                new LockConfiguration(ClockProvider.now(), "endless", Duration.ofHours(1), Duration.ZERO);
+        List<SimpleLock> locks = Stream.of(
+                        new HoldfastLockProvider(Holdfast.connect(), "orders"),
+                        LockTable.provider(new DriverManagerDataSource(jdbcUrl[0]), "endless"))
+                .map(provider -> provider.lock(terms).orElseThrow())
+                .toList();
+        IO.println("the task runs");
         System.in.readAllBytes();
+        locks.forEach(SimpleLock::unlock);
     }
 }

@@ -4,6 +4,7 @@ import com.zaxxer.hikari.HikariDataSource;
 import dev.holdfast.jdbc.PostgresServer;
 import dev.holdfast.kit.FreePorts;
 import java.io.IOException;
+import javax.sql.DataSource;
 import net.javacrumbs.shedlock.provider.jdbctemplate.JdbcTemplateLockProvider;
 import org.springframework.jdbc.core.JdbcTemplate;
 
@@ -20,9 +21,17 @@ final class LockTable implements AutoCloseable {
                 "CREATE TABLE shedlock (name TEXT PRIMARY KEY, lock_until TIMESTAMP, locked_at TIMESTAMP, locked_by TEXT)");
     }
 
+    String jdbcUrl() {
+        return server.jdbcUrl();
+    }
+
     JdbcTemplateLockProvider provider(String pod) {
+        return provider(pool, pod);
+    }
+
+    static JdbcTemplateLockProvider provider(DataSource database, String pod) {
         return new JdbcTemplateLockProvider(JdbcTemplateLockProvider.Configuration.builder()
-                .withJdbcTemplate(sql)
+                .withJdbcTemplate(new JdbcTemplate(database))
                 .withLockedByValue(pod)
                 .usingDbTime()
                 .build());

@@ -1,5 +1,7 @@
 package dev.holdfast.shedlock;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import dev.holdfast.client.Holdfast;
 import dev.holdfast.kit.HttpCalls;
 import dev.holdfast.kit.TemporaryFolders;
@@ -15,18 +17,16 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.UUID;
 
 /**
- * Pods with real sidecars and Redis nodes. The nodes allow leases of up to a minute, like the cluster's default
- * node set. The Mutex lock {@code orders} has no {@code maxHold}, and {@code brief} and {@code limited} have one.
- * The lock {@code pairs} has two holders.
+ * Pods with real sidecars and Redis nodes. They have the Mutex lock {@code orders}, and {@code pairs} with two holders.
  */
 final class Pods implements AutoCloseable {
 
     static final Duration LEASE = Duration.ofSeconds(3);
-    static final Duration BRIEF_MAX_HOLD = Duration.ofSeconds(4);
 
-    final RedisCluster cluster = new RedisCluster(3, Duration.ofMinutes(1));
+    final RedisCluster cluster = new RedisCluster(3, LEASE);
     final List<SidecarProcess> sidecars = new ArrayList<>();
     private final List<Holdfast> clients;
     private final Path configuration = Files.createTempDirectory("holdfast-shedlock");
@@ -38,7 +38,7 @@ final class Pods implements AutoCloseable {
 
     Pods(int count) throws Exception {
         for (int pod = 0; pod < count; pod++) {
-            sidecars.add(sidecar("pod-" + pod));
+            sidecars.add(sidecar("pod-" + pod, List.of()));
         }
         for (SidecarProcess sidecar : sidecars) {
             awaitNodes(sidecar);
@@ -60,22 +60,17 @@ final class Pods implements AutoCloseable {
         }
     }
 
-    private SidecarProcess sidecar(String pod) throws IOException {
+    /** Kills the first pod's sidecar, and starts one with these Java options on its saved leases, but on another port. */
+    SidecarProcess replaceFirstSidecar(List<String> options) throws Exception {
+        sidecars.getFirst().kill();
+        sidecars.add(sidecar("pod-0", options));
+        awaitNodes(sidecars.getLast());
+        return sidecars.getLast();
+    }
+
+    private SidecarProcess sidecar(String pod, List<String> options) throws IOException {
         Path folder = configuration.resolve(pod);
         Path locks = Files.createDirectories(folder.resolve("locks"));
-        for (var lock : Map.of("brief", BRIEF_MAX_HOLD.toSeconds() + "s", "limited", "18s")
-                .entrySet()) {
-            Files.writeString(
-                    locks.resolve(lock.getKey() + ".json"),
-                    SidecarProcess.config(
-                                    lock.getKey(),
-                                    "Mutex",
-                                    LEASE,
-                                    cluster.set(),
-                                    cluster.set().nodes())
-                            .put("maxHold", lock.getValue())
-                            .encode());
-        }
         Files.writeString(
                 locks.resolve("pairs.json"),
                 SidecarProcess.config(
@@ -92,8 +87,13 @@ final class Pods implements AutoCloseable {
                 LEASE,
                 cluster.set(),
                 cluster.set().nodes(),
-                Map.of("HOLDFAST_CONFIG", folder.toString()),
-                List.of());
+                Map.of(
+                        "HOLDFAST_CONFIG", folder.toString(),
+                        "HOLDFAST_POD_UID",
+                                UUID.nameUUIDFromBytes(pod.getBytes(UTF_8)).toString(),
+                        "HOLDFAST_SHARED_MEMORY",
+                                Files.createDirectories(folder.resolve("shm")).toString()),
+                options);
     }
 
     HoldfastLockProvider provider(int pod) {
@@ -110,23 +110,10 @@ final class Pods implements AutoCloseable {
         return provider(lastPodIndex);
     }
 
-    boolean hasQuorum() {
-        return !"NoQuorum".equals(clients.get(0).states().get("orders"));
-    }
-
-    /** As JSON, with the holder's fencing token. */
-    String state(String name) {
-        return state("orders", name);
-    }
-
     /** Asks the last sidecar, which no test stops. */
-    String state(String lock, String name) {
-        return HttpCalls.get(sidecars.getLast().baseUrl() + "/v1/locks/" + lock + "/keys/" + name)
-                .body();
-    }
-
     boolean isLocked(String name) {
-        String state = state(name);
+        String state = HttpCalls.get(sidecars.getLast().baseUrl() + "/v1/locks/orders/keys/" + name)
+                .body();
         return state.contains("\"held\":true") || !state.contains("\"keptForMs\":0");
     }
 
