@@ -94,7 +94,7 @@ final class TrafficRouter {
                 routeTo.accept(pods, routing.trafficTargets());
             }
             if (routing.mayHaveHolderOnLostNode()) {
-                routing = Routing.decide(lock.getSpec(), pods, liveReads.findLostKubernetesNodes(pods.livePods()), now);
+                routing = Routing.decide(lock.getSpec(), pods, liveReads.findLostKubernetesNodes(pods), now);
             }
         } catch (KubernetesClientException e) {
             log.atWarn()

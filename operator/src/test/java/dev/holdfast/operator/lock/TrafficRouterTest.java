@@ -149,6 +149,16 @@ class TrafficRouterTest {
         assertThat(marked).isEmpty();
     }
 
+    @ParameterizedTest
+    @CsvSource({"waits apart, 100", "holds apart inOwnSlot, 20"})
+    void findsTheLostNodeOfAHolderAmongManyPods(String other, int count) {
+        String pods = (other + ", ").repeat(count) + "holds gated onLost, waits";
+
+        update("{holders: 21}", pods, pods);
+
+        assertThat(marked).containsExactly(Integer.toString(count));
+    }
+
     @Test
     void holderThatReportsCostsNoRead() {
         update(SERVICE, "holds, waits", "holds, waits");
@@ -282,6 +292,9 @@ class TrafficRouterTest {
                     pod.getSpec().getReadinessGates().add(new PodReadinessGate("holdfast.dev/pay"));
                 }
                 case "onLost" -> pod.getSpec().setNodeName("lost");
+                case "apart" -> pod.getSpec().setNodeName("healthy-" + number);
+                case "inOwnSlot" ->
+                    pod.getMetadata().getAnnotations().put("fencing-token.holdfast.dev/pay", "7 " + (number + 1));
                 case "replaced" -> pod.getMetadata().setUid("second");
                 case "ofOtherLock" -> pod.getMetadata().getAnnotations().put("holdfast.dev/locks", "other");
                 case "terminates" ->

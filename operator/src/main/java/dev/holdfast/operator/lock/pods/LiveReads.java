@@ -62,9 +62,7 @@ public class LiveReads {
     public final LockHolders readPods(LockHolders cached) {
         List<Pod> current = new ArrayList<>(cached.allPods());
         cached.livePods().stream()
-                .sorted(Comparator.comparing(pod -> !cached.holderPods().contains(pod)
-                        && !cached.unreportedHolders()
-                                .contains(pod.getMetadata().getName())))
+                .sorted(Comparator.comparing(pod -> !isHolder(cached, pod)))
                 .limit(MAX_POD_READS)
                 .forEach(old -> {
                     current.remove(old);
@@ -83,13 +81,30 @@ public class LiveReads {
      * condition is {@code Unknown}.
      */
     public final Set<String> findLostKubernetesNodes(List<Pod> pods) {
-        return pods.stream()
-                .flatMap(pod -> Stream.ofNullable(pod.getSpec().getNodeName()))
+        return findLostKubernetesNodes(pods.stream(), MAX_KUBERNETES_NODE_READS_PER_CALL);
+    }
+
+    /** Returns the names of the unreachable Kubernetes nodes among those of all holders, and of some other pods. */
+    public final Set<String> findLostKubernetesNodes(LockHolders pods) {
+        List<Pod> holders =
+                pods.livePods().stream().filter(pod -> isHolder(pods, pod)).toList();
+        return findLostKubernetesNodes(
+                Stream.concat(holders.stream(), pods.livePods().stream()),
+                Math.min(holders.size(), MAX_POD_READS) + MAX_KUBERNETES_NODE_READS_PER_CALL);
+    }
+
+    private Set<String> findLostKubernetesNodes(Stream<Pod> pods, int maxReads) {
+        return pods.flatMap(pod -> Stream.ofNullable(pod.getSpec().getNodeName()))
                 .distinct()
-                .limit(MAX_KUBERNETES_NODE_READS_PER_CALL)
+                .limit(maxReads)
                 .filter(name -> readKubernetesNode(name).map(Node::getStatus).stream()
                         .flatMap(status -> status.getConditions().stream())
                         .anyMatch(it -> "Ready".equals(it.getType()) && "Unknown".equals(it.getStatus())))
                 .collect(Collectors.toSet());
+    }
+
+    private static boolean isHolder(LockHolders pods, Pod pod) {
+        return pods.holderPods().contains(pod)
+                || pods.unreportedHolders().contains(pod.getMetadata().getName());
     }
 }
