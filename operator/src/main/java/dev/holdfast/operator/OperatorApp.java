@@ -114,8 +114,7 @@ final class OperatorApp implements AutoCloseable {
     private ReconcileLoops createLoops(KubernetesClient shortTimeoutClient) {
         installationRecord.load();
         ReconcileLoops loops = new ReconcileLoops(
-                OperatorClient.builder()
-                        .withConfig(shortTimeoutClient.getConfiguration())
+                PagedListTimeout.configure(OperatorClient.builder(), shortTimeoutClient.getConfiguration())
                         .withKubernetesSerialization(shortTimeoutClient.getKubernetesSerialization()),
                 redisClient,
                 config.injectionSettings().enabledNamespaces(),

@@ -59,6 +59,9 @@ final class ReconcileLoops implements AutoCloseable {
     private static final Duration TERMINATION_TIMEOUT = Duration.ofSeconds(4);
     private static final Duration CACHE_POLL_INTERVAL = Duration.ofMillis(100);
 
+    /** How long all pages of one kind may take together. The SDK's two minutes allow only a few slow pages. */
+    private static final Duration CACHE_SYNC_TIMEOUT = Duration.ofMinutes(15);
+
     final ReconcileThreads reconcileThreads =
             new ReconcileThreads(MAX_CONCURRENT_RECONCILIATIONS, this::awaitCachesForRouting);
     final WatchTracker watchTracker = new WatchTracker(System::nanoTime);
@@ -115,6 +118,7 @@ final class ReconcileLoops implements AutoCloseable {
                 .withCloseClientOnStop(false)
                 .withUseSSAToPatchPrimaryResource(true)
                 .withExecutorService(reconcileThreads.executor)
+                .withCacheSyncTimeout(CACHE_SYNC_TIMEOUT)
                 .withReconciliationTerminationTimeout(TERMINATION_TIMEOUT)
                 // The default handler exits the process, which would take the webhook down too.
                 .withInformerStoppedHandler(

@@ -95,7 +95,8 @@ final class RefusedWorkloads {
     }
 
     /**
-     * Returns the workloads that the last poll found, named like {@code Deployment/reports}. Empty if that poll failed.
+     * Returns the workloads that the last successful poll found, named like {@code Deployment/reports}. A failed poll
+     * changes nothing, because an empty result would restart the alert's waiting time.
      */
     Stream<FaultyResource> list() {
         return lastRefusedWorkloads.stream();
@@ -109,13 +110,11 @@ final class RefusedWorkloads {
         if (start - nextPollNanos < 0) {
             return;
         }
-        List<FaultyResource> found = List.of();
         try {
-            found = listLatestRefusalsByWorkloadUid().values().stream()
+            lastRefusedWorkloads = listLatestRefusalsByWorkloadUid().values().stream()
                     .flatMap(refusal -> workloadIfStillRefused(refusal).stream())
                     .toList();
         } finally {
-            lastRefusedWorkloads = found;
             long end = nanoClock.getAsLong();
             nextPollNanos =
                     end + Math.min((end - start) * POLL_DELAY_AS_MULTIPLE_OF_POLL_DURATION, MAX_BACKOFF.toNanos());

@@ -1,17 +1,21 @@
 package dev.holdfast.operator;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.holdfast.operator.Faults.FaultyResource;
 import io.fabric8.kubernetes.api.model.Pod;
 import io.fabric8.kubernetes.api.model.PodBuilder;
+import io.fabric8.kubernetes.client.ConfigBuilder;
 import io.fabric8.kubernetes.client.KubernetesClient;
+import io.fabric8.kubernetes.client.KubernetesClientException;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.atomic.AtomicReference;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -111,6 +115,27 @@ class RefusedWorkloadsTest {
                 {"apiVersion":"apps/v1","kind":"Deployment","name":"app","uid":"1","controller":true}]}}""");
 
         assertThat(poll()).containsExactly("Deployment/app");
+    }
+
+    @Test
+    void aFailedPollKeepsTheLastResult(ApiServer server) throws Exception {
+        RefusedWorkload.create(namespace, "Job", "app");
+        AtomicReference<Duration> delay = new AtomicReference<>(Duration.ZERO);
+        try (SlowApiServer slow = new SlowApiServer(server, _ -> delay.get());
+                KubernetesClient client = OperatorClient.builder()
+                        .withConfig(new ConfigBuilder(slow.operatorConfig())
+                                .withRequestTimeout(4000)
+                                .withRequestRetryBackoffLimit(0)
+                                .build())
+                        .build()) {
+            RefusedWorkloads workloads = new RefusedWorkloads(client, Set.of(namespace.name()), pods::stream, () -> 0);
+            workloads.poll();
+            delay.set(Duration.ofMinutes(1));
+
+            assertThatThrownBy(workloads::poll).isInstanceOf(KubernetesClientException.class);
+
+            assertThat(workloads.list()).hasSize(1);
+        }
     }
 
     @Test

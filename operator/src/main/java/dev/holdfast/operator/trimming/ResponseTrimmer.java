@@ -5,6 +5,7 @@ import static dev.holdfast.operator.trimming.Shape.items;
 import static dev.holdfast.operator.trimming.Shape.scalar;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.holdfast.operator.api.SecretView;
 import dev.holdfast.operator.trimming.TrimRules.KindRule;
@@ -17,6 +18,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
+import java.util.function.Predicate;
 import java.util.function.UnaryOperator;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -78,22 +80,24 @@ final class ResponseTrimmer {
             if (query.contains("watch=true")) {
                 return forWatch(kindRule);
             }
+            Predicate<JsonNode> shouldKeep = NamedObjects.namesIn(query)
+                    .<Predicate<JsonNode>>map(names ->
+                            item -> names.contains(item.at("/metadata/name").asText()))
+                    .orElse(kindRule.shouldCache());
             return isRead && !isSingleObject
-                    ? forList(kindRule)
+                    ? forList(kindRule, shouldKeep)
                     : new ResponseTrimmer(kindRule.shape(), UnaryOperator.identity());
         });
     }
 
-    private static ResponseTrimmer forList(KindRule kindRule) {
+    private static ResponseTrimmer forList(KindRule kindRule, Predicate<JsonNode> shouldKeep) {
         return new ResponseTrimmer(
                 fields().with(scalar(64), "apiVersion", "kind")
                         .with(
                                 fields().with(scalar(MAX_CONTINUE_TOKEN_CHARS), "resourceVersion", "continue"),
                                 "metadata")
                         .with(
-                                items(Integer.MAX_VALUE, kindRule.shape())
-                                        .where((item, _) ->
-                                                kindRule.shouldCache().test(item)),
+                                items(Integer.MAX_VALUE, kindRule.shape()).where((item, _) -> shouldKeep.test(item)),
                                 "items"),
                 UnaryOperator.identity());
     }

@@ -22,6 +22,8 @@ import io.fabric8.kubernetes.api.model.Pod;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
+import java.util.Collection;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -191,8 +193,14 @@ public final class AdmissionHandler {
         Thread.ofVirtual().name("admission").start(decision);
         try {
             return decision.get(decisionTimeout.toMillis(), TimeUnit.MILLISECONDS);
-        } catch (ExecutionException | TimeoutException e) {
+        } catch (TimeoutException e) {
             decision.cancel(true);
+            return denyOnFailure(
+                    request,
+                    e,
+                    "Holdfast timed out after " + decisionTimeout.toMillis() + " ms, because the API server is slow or"
+                            + " the operator gets too little CPU; the pod may be valid, so create it again");
+        } catch (ExecutionException e) {
             return denyOnInternalError(request, e);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
@@ -200,19 +208,24 @@ public final class AdmissionHandler {
         }
     }
 
+    private static InjectionDecision denyOnInternalError(JsonNode request, Throwable cause) {
+        return denyOnFailure(
+                request,
+                cause,
+                "Holdfast could not decide about this pod, and its operator's log says why; create the pod again");
+    }
+
     /**
-     * Logs an internal error and returns a denial. An HTTP error is not used, because the API server may ignore it, and
+     * Logs a failure and returns a denial. An HTTP error is not used, because the API server may ignore it, and
      * the pod's creator would then not see the reason.
      */
-    private static InjectionDecision denyOnInternalError(JsonNode request, Throwable cause) {
+    private static InjectionDecision denyOnFailure(JsonNode request, Throwable cause, String message) {
         log.atError()
                 .addKeyValue("namespace", request.path("namespace").asText())
                 .addKeyValue("uid", request.path("uid").asText())
                 .setCause(cause)
                 .log("no decision about a pod");
-        return new Deny(
-                Deny.Reason.FAILURE,
-                "Holdfast could not decide about this pod, and its operator's log says why; create the pod again");
+        return new Deny(Deny.Reason.FAILURE, message);
     }
 
     private static String respondWithPodDecision(
@@ -268,6 +281,18 @@ public final class AdmissionHandler {
          * Reads an object that a pod needs, such as its lock or node set. May block, which delays the pod's creation.
          */
         <T extends HasMetadata> Optional<T> find(Class<T> kind, String namespace, String name);
+
+        /**
+         * Reads several objects, and returns those that exist by name. May block.
+         *
+         * @param labelSelector objects that do not match it may be left out; may be empty
+         */
+        default <T extends HasMetadata> Map<String, T> findAll(
+                Class<T> kind, String namespace, Collection<String> names, String labelSelector) {
+            Map<String, T> found = new HashMap<>();
+            names.forEach(name -> find(kind, namespace, name).ifPresent(object -> found.put(name, object)));
+            return found;
+        }
 
         /**
          * Whether a lock of this name has pods, all of which use the cluster-wide node set. Does not block, and returns

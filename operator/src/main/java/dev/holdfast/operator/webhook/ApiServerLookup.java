@@ -1,6 +1,7 @@
 package dev.holdfast.operator.webhook;
 
 import dev.holdfast.operator.api.SecretView;
+import dev.holdfast.operator.trimming.NamedObjects;
 import dev.holdfast.operator.trimming.ProxyVariableSource;
 import io.fabric8.kubernetes.api.model.HasMetadata;
 import io.fabric8.kubernetes.api.model.LimitRange;
@@ -9,24 +10,36 @@ import io.fabric8.kubernetes.api.model.Secret;
 import io.fabric8.kubernetes.client.KubernetesClient;
 import io.fabric8.kubernetes.client.KubernetesClientException;
 import java.net.HttpURLConnection;
+import java.util.Collection;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.function.BiPredicate;
 import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
+import java.util.stream.Gatherers;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
  * Looks up objects directly on the API server. Users often apply locks together with their pods, so a cache may not
- * have them yet. Thread-safe.
+ * have them yet, or have an older version. Nothing repairs a pod that was injected for that version. Thread-safe.
  */
 public final class ApiServerLookup implements AdmissionHandler.ClusterLookup {
     private static final Logger log = LoggerFactory.getLogger(ApiServerLookup.class);
 
     /** The page size for listing LimitRanges. Only one page is read, because a namespace typically has one or two. */
     private static final long MAX_LIMIT_RANGES = 16;
+
+    /**
+     * The largest number of objects that are read in a row. More are read with one list, which saves round trips, but
+     * makes the API server send other objects of the namespace too.
+     */
+    private static final int MAX_SINGLE_READS = 4;
+
+    /** Limits the connections of one review, in a namespace that is too large to list. */
+    private static final int MAX_CONCURRENT_READS = 8;
 
     private final KubernetesClient client;
     private final BiPredicate<String, String> hasPodsOnClusterNodeSet;
@@ -51,6 +64,25 @@ public final class ApiServerLookup implements AdmissionHandler.ClusterLookup {
         }
         return Optional.ofNullable(
                 client.resources(kind).inNamespace(namespace).withName(name).get());
+    }
+
+    @Override
+    public <T extends HasMetadata> Map<String, T> findAll(
+            Class<T> kind, String namespace, Collection<String> names, String labelSelector) {
+        if (names.size() <= MAX_SINGLE_READS) {
+            return AdmissionHandler.ClusterLookup.super.findAll(kind, namespace, names, labelSelector);
+        }
+        NamedObjects<T> listed = NamedObjects.read(client, kind, namespace, names, labelSelector);
+        Map<String, T> found = new HashMap<>(listed.byName());
+        if (!listed.isComplete()) {
+            names.stream()
+                    .filter(name -> !listed.byName().containsKey(name))
+                    .gather(Gatherers.windowFixed(MAX_SINGLE_READS))
+                    .gather(Gatherers.mapConcurrent(
+                            MAX_CONCURRENT_READS, few -> findAll(kind, namespace, few, labelSelector)))
+                    .forEach(found::putAll);
+        }
+        return found;
     }
 
     @Override

@@ -5,6 +5,7 @@ import dev.holdfast.contract.Start;
 import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.DistributedLockSpec.ReadinessGate;
 import dev.holdfast.crds.RedisNodeSet;
+import dev.holdfast.operator.api.Labels;
 import dev.holdfast.operator.api.NodeSetNames;
 import dev.holdfast.operator.api.UnknownValues;
 import dev.holdfast.operator.nodeset.DedicatedNodeSetCreator;
@@ -32,6 +33,7 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /**
  * Decides whether a new pod gets the sidecar, and builds the patch. The decision depends only on the pod, the settings
@@ -80,9 +82,11 @@ final class PodInjector {
         PodRejections.checkPodSpec(pod.getSpec(), Set.copyOf(names));
         List<RequestedLock> locks = new ArrayList<>();
         Set<CredentialFiles> credentials = new LinkedHashSet<>();
-        Map<String, Optional<RedisNodeSet>> nodeSets = new HashMap<>();
+        Map<String, DistributedLock> foundLocks = lookup.findAll(DistributedLock.class, namespace, names, "");
+        Map<String, Secret> secrets = findLockSecrets(namespace, names);
+        Map<String, RedisNodeSet> nodeSets = findNodeSets(namespace, foundLocks);
         for (String name : names) {
-            Optional<DistributedLock> found = lookup.find(DistributedLock.class, namespace, name);
+            Optional<DistributedLock> found = Optional.ofNullable(foundLocks.get(name));
             if (found.isEmpty()) {
                 throw PodRejections.unknownLock(pod, namespace, name);
             }
@@ -91,7 +95,7 @@ final class PodInjector {
                 throw PodRejections.unsupportedSpecValue(pod, "DistributedLock", name, unknown.get());
             }
             RequestedLock lock = RequestedLock.of(name, found.get());
-            Optional<Secret> configuration = lookup.find(Secret.class, namespace, PodContract.lockObject(name));
+            Optional<Secret> configuration = Optional.ofNullable(secrets.get(PodContract.lockObject(name)));
             if (lock.nodeSet().equals(PodContract.CLUSTER_NODE_SET)) {
                 if (!settings.hasClusterNodeSet()) {
                     throw PodRejections.clusterNodeSetDisabled(pod, namespace, lock);
@@ -100,8 +104,9 @@ final class PodInjector {
             } else {
                 boolean isBound = DedicatedNodeSetCreator.isRequestedBy(found.get());
                 boolean isBeingCreated = isBound && found.get().getStatus() == null;
-                Optional<RedisNodeSet> nodeSet =
-                        nodeSets.computeIfAbsent(lock.nodeSet(), set -> findNodeSet(namespace, set, isBeingCreated));
+                Optional<RedisNodeSet> nodeSet = Optional.ofNullable(nodeSets.computeIfAbsent(
+                        lock.nodeSet(),
+                        set -> isBeingCreated ? awaitNodeSet(namespace, set).orElse(null) : null));
                 if (nodeSet.isEmpty()) {
                     throw isBound
                             ? PodRejections.dedicatedNodeSetMissing(pod, namespace, lock)
@@ -213,13 +218,30 @@ final class PodInjector {
                         .count());
     }
 
+    private Map<String, Secret> findLockSecrets(String namespace, List<String> locks) {
+        return lookup.findAll(
+                Secret.class,
+                namespace,
+                locks.stream().map(PodContract::lockObject).toList(),
+                Labels.MANAGED_BY_SELECTOR + ',' + Labels.INSTANCE + " in (" + String.join(",", locks) + ')');
+    }
+
+    /** Returns a mutable map of the node sets that these locks name, except for the cluster's Redis. */
+    private Map<String, RedisNodeSet> findNodeSets(String namespace, Map<String, DistributedLock> locks) {
+        Set<String> names = locks.values().stream()
+                .flatMap(lock -> Stream.ofNullable(lock.getSpec().nodeSet()))
+                .filter(name -> !name.equals(PodContract.CLUSTER_NODE_SET))
+                .collect(Collectors.toSet());
+        return new HashMap<>(lookup.findAll(RedisNodeSet.class, namespace, names, ""));
+    }
+
     /**
-     * Reads a node set, and briefly waits for it if the operator is about to create it. Users apply a lock together
-     * with its pods, and no controller would recreate a rejected bare pod.
+     * Briefly waits for a node set that the operator is about to create. Users apply a lock together with its pods, and
+     * no controller would recreate a rejected bare pod.
      */
-    private Optional<RedisNodeSet> findNodeSet(String namespace, String name, boolean isBeingCreated) {
-        Optional<RedisNodeSet> set = lookup.find(RedisNodeSet.class, namespace, name);
-        for (int attempt = 0; isBeingCreated && set.isEmpty() && attempt < NODE_SET_LOOKUP_RETRIES; attempt++) {
+    private Optional<RedisNodeSet> awaitNodeSet(String namespace, String name) {
+        Optional<RedisNodeSet> set = Optional.empty();
+        for (int attempt = 0; set.isEmpty() && attempt < NODE_SET_LOOKUP_RETRIES; attempt++) {
             try {
                 Thread.sleep(NODE_SET_LOOKUP_RETRY_DELAY);
             } catch (InterruptedException _) {

@@ -274,6 +274,17 @@ class ResponseTrimmerTest {
                 .isEmpty();
     }
 
+    @Test
+    void aListOfNamedObjectsKeepsNoOthers() throws IOException {
+        String list =
+                "{\"items\":[{\"metadata\":{\"name\":\"a\"}},{\"metadata\":{\"name\":\"ab\"}},{\"metadata\":{\"name\":\"c\"}}]}";
+
+        JsonNode kept =
+                JSON.readTree(trimmer("GET", "secrets?holdfastNames=a%2Cb%2Cc").read(list));
+
+        assertThat(kept.findValuesAsText("name")).containsExactly("a", "c");
+    }
+
     /** Without a configuration, the lock could move to other nodes while its pods run. */
     @Test
     void aConfigurationThatIsTooLongIsStillThere() throws IOException {

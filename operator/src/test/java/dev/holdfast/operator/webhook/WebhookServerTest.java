@@ -28,6 +28,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** The endpoint over real HTTPS. */
@@ -229,8 +230,8 @@ class WebhookServerTest {
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"broken", "slow"})
-    void failureDeniesThePodWithAMessage(String lock) throws Exception {
+    @CsvSource({"broken, log says why", "slow, timed out after 500 ms"})
+    void failureDeniesThePodWithAMessage(String lock, String message) throws Exception {
         // Given
         server.close();
         server = new WebhookServer(
@@ -246,7 +247,7 @@ class WebhookServerTest {
         // Then
         assertThat(response.path("allowed").asBoolean()).isFalse();
         assertThat(response.path("status").path("code").asInt()).isEqualTo(500);
-        assertThat(response.path("status").path("message").asText()).contains("its operator's log says why");
+        assertThat(response.path("status").path("message").asText()).contains(message);
         assertThat(counted).containsExactly("deny failure");
     }
 
