@@ -34,6 +34,15 @@ var errForeignHolder = errors.New("another elector holds the Lease")
 // leaseTimings are the controller's settings for Lease-based election. They have the same meanings as in client-go.
 type leaseTimings struct{ duration, renewDeadline, retryPeriod time.Duration }
 
+// maxTimeWithoutRenewal returns how long a term lasts after the last successful renewal. client-go starts its renew
+// deadline one retry period after a success. The term must still end before the Lease expires.
+func (t leaseTimings) maxTimeWithoutRenewal() time.Duration {
+	if sum := t.retryPeriod + t.renewDeadline; sum < t.duration {
+		return sum
+	}
+	return t.renewDeadline
+}
+
 // leaseTimingsFromOptions returns the Lease timings that the options configure, with the retry period capped at its
 // default. It returns the defaults if client-go would have rejected the configured timings.
 func leaseTimingsFromOptions(options manager.Options, timeUnit time.Duration) leaseTimings {
@@ -107,7 +116,7 @@ func (c *compositeLock) acquire(ctx context.Context) error {
 // goroutine and more than once.
 func (c *compositeLock) keepRenewing(ctx context.Context, onLoss func(error)) {
 	timer := time.AfterFunc(math.MaxInt64, func() {
-		onLoss(fmt.Errorf("the Lease was not renewed for %s, and pods of the previous version may still wait for it", c.timings.renewDeadline))
+		onLoss(fmt.Errorf("the Lease was not renewed for %s, and pods of the previous version may still wait for it", c.timings.maxTimeWithoutRenewal()))
 	})
 	defer timer.Stop()
 	for {
@@ -196,7 +205,7 @@ func (c *compositeLock) renew(ctx context.Context, current *leaseSnapshot) (err 
 	c.lastWrittenLease, err = c.leases.update(ctx, lease)
 	switch {
 	case err == nil && isMigrating:
-		c.renewalDeadline = c.lastWrittenLease.requestedAt.Add(c.timings.renewDeadline)
+		c.renewalDeadline = c.lastWrittenLease.requestedAt.Add(c.timings.maxTimeWithoutRenewal())
 		c.logStatus("Holding the Lease too; during the migration window, an outage of the API server ends the term", "windowEnds", seenAt.Add(migrationWindow))
 	case err == nil:
 		c.logStatus("Holding the Lease too; delete it when no rollback to a version without Holdfast is needed any more")

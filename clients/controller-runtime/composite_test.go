@@ -11,6 +11,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/tools/leaderelection/resourcelock"
+
+	holdfastctrl "github.com/holdfast-dev/holdfast/clients/controller-runtime"
 )
 
 const (
@@ -110,6 +112,14 @@ func TestLeaseKeepsTheTimingsOfTheOptionsIfTheyAreValid(t *testing.T) {
 
 			leader.expectExit(each.exits)
 		})
+	}
+}
+
+func TestTermLastsAsLongAsWithClientGoButEndsBeforeTheLease(t *testing.T) {
+	for renewDeadline, want := range map[time.Duration]time.Duration{10: 12, 12: 14, 13: 13, 14: 14} {
+		if got := holdfastctrl.MaxTimeWithoutRenewalInTest(15, renewDeadline, 2); got != want {
+			t.Errorf("with a renew deadline of %d, the term lasts %d instead of %d", renewDeadline, got, want)
+		}
 	}
 }
 

@@ -35,8 +35,8 @@ var errAPIServerUnusable = errors.New("this pod cannot use the API server")
 //
 // A pod only campaigns while it can read the Lease named by options.LeaderElectionID, which need not exist. If it does
 // exist, the leader also holds it, so that there is only one leader during a rolling update from or to a version that
-// uses Lease-based election. For one hour after such a version last held the Lease, failing to renew it within
-// options.RenewDeadline ends the term. The timing options apply only to that Lease, and
+// uses Lease-based election. For one hour after such a version last held the Lease, a renewal that keeps
+// failing for options.RenewDeadline ends the term. The timing options apply only to that Lease, and
 // options.LeaderElectionReleaseOnCancel has no effect.
 //
 // NewManager returns an error if options.LeaderElectionResourceLockInterface is set, or if the Lease exists and the pod
