@@ -1,4 +1,6 @@
 # A tag such as v0.1.0 publishes that version. The tagged commit must have it as a heading of CHANGELOG.md.
+# The maintainer also pushes the tags of the Go modules; see CONTRIBUTING.md. This workflow cannot, because GitHub refuses
+# a tag from its token if the workflows have changed since the tagged commit.
 #
 # Secrets: CENTRAL_USERNAME and CENTRAL_PASSWORD are a user token of central.sonatype.com. GPG_KEY is the output of
 # `gpg --armor --export-secret-keys`, and GPG_PASSPHRASE its passphrase.
@@ -15,7 +17,17 @@ env:
   REGISTRY: ghcr.io/holdfast-dev
 
 jobs:
+  tags:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 5
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          fetch-depth: 0 # with all tags
+      - run: .github/release check-tags "${GITHUB_REF_NAME#v}"
+
   test:
+    needs: tags
     uses: ./.github/workflows/build.yml
 
   # The draft collects the files of both architectures.
@@ -157,7 +169,5 @@ jobs:
           .github/release checksums target/release
           gh release upload "$GITHUB_REF_NAME" --clobber target/release/checksums.txt
           gh release edit "$GITHUB_REF_NAME" --draft=false
-          # Go finds the versions of a module in a folder by tags with that prefix.
-          git push origin "HEAD:refs/tags/clients/go/$GITHUB_REF_NAME"
         env:
           GH_TOKEN: ${{ github.token }}

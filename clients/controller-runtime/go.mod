@@ -6,7 +6,7 @@ go 1.27.0
 
 require (
 	github.com/go-logr/logr v1.4.2
-	github.com/holdfast-dev/holdfast/clients/go v0.0.0
+	github.com/holdfast-dev/holdfast/clients/go v0.1.0
 	k8s.io/api v0.34.0
 	k8s.io/apimachinery v0.34.0
 	k8s.io/client-go v0.34.0
