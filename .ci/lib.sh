@@ -34,7 +34,8 @@ eventually() {
 # Prints the folder of a JDK 25.
 jdk25() {
     local jdk
-    for jdk in "${HOLDFAST_JAVA_HOME:-}" "${JAVA_HOME:-}" /usr/lib/jvm/* ~/.sdkman/candidates/java/* /opt/*jdk*; do
+    for jdk in "${HOLDFAST_JAVA_HOME:-}" "${JAVA_HOME:-}" /usr/lib/jvm/* ~/.sdkman/candidates/java/* /opt/*jdk* \
+        "$(/usr/libexec/java_home -v 25 2>/dev/null)"; do
         if [[ -x $jdk/bin/javac ]] && grep -qs '^JAVA_VERSION="25' "$jdk/release"; then
             printf '%s\n' "$jdk"
             return

@@ -99,5 +99,5 @@ jobs:
         run: |
           ./mvnw --version | sed -n 's|^Maven home: \(.*\)|\1/bin|p' >>"$GITHUB_PATH"
       - run: e2e/gate KeyedMutexE2eTest,ReadinessGateE2eTest,SharedMemoryE2eTest
-      - name: Check that no test was skipped, as all are if Testcontainers finds no Docker
+      - name: Check that no test was skipped
         run: "! grep -rE '^ *<skipped' e2e/target/gate"

@@ -5,8 +5,6 @@ import java.nio.file.Path;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.extension.AfterTestExecutionCallback;
-import org.junit.jupiter.api.extension.ConditionEvaluationResult;
-import org.junit.jupiter.api.extension.ExecutionCondition;
 import org.junit.jupiter.api.extension.ExtensionContext;
 import org.junit.jupiter.api.extension.ExtensionContext.Namespace;
 import org.junit.jupiter.api.extension.ParameterContext;
@@ -15,28 +13,17 @@ import org.testcontainers.DockerClientFactory;
 
 /**
  * Gives all test classes of a run the same {@link Installation}. It uses the cluster that the environment names, or
- * starts one in Docker. If neither is possible, the tests are skipped.
+ * starts one in Docker. If neither is possible, the tests fail, because they run only when somebody asks for them.
  */
-final class ClusterExtension implements ExecutionCondition, ParameterResolver, AfterTestExecutionCallback {
+final class ClusterExtension implements ParameterResolver, AfterTestExecutionCallback {
 
     private static final Namespace NAMESPACE = Namespace.create(ClusterExtension.class);
     private static final String KUBECONFIG_VARIABLE = "HOLDFAST_E2E_KUBECONFIG";
     private static final String LOAD_COMMAND_VARIABLE = "HOLDFAST_E2E_LOAD";
     private static final String SETUP_HINT =
-            "e2e tests are skipped, because there is no cluster; run e2e/gate as root, start Docker, or set "
+            "there is no cluster, and Testcontainers finds no Docker; run e2e/gate as root, set DOCKER_HOST, or set "
                     + KUBECONFIG_VARIABLE + " to a cluster's kubeconfig and " + LOAD_COMMAND_VARIABLE
                     + " to a command that loads an image's tar into it";
-
-    @Override
-    public ConditionEvaluationResult evaluateExecutionCondition(ExtensionContext context) {
-        if (isClusterConfigured()
-                || context.getRoot()
-                        .getStore(NAMESPACE)
-                        .getOrComputeIfAbsent("docker", _ -> isDockerAvailable(), Boolean.class)) {
-            return ConditionEvaluationResult.enabled("there is a cluster");
-        }
-        return ConditionEvaluationResult.disabled(SETUP_HINT);
-    }
 
     @Override
     public boolean supportsParameter(ParameterContext parameter, ExtensionContext context) {
@@ -71,6 +58,9 @@ final class ClusterExtension implements ExecutionCondition, ParameterResolver, A
     private static Cluster find() {
         String kubeconfig = environment(KUBECONFIG_VARIABLE);
         if (kubeconfig == null) {
+            if (!DockerClientFactory.instance().isDockerAvailable()) {
+                throw new IllegalStateException(SETUP_HINT);
+            }
             return K3sCluster.start();
         }
         String loader = environment(LOAD_COMMAND_VARIABLE);
@@ -79,19 +69,6 @@ final class ClusterExtension implements ExecutionCondition, ParameterResolver, A
                     + " is not; set it to a command that loads an image's tar into that cluster");
         }
         return new ExistingCluster(Path.of(kubeconfig), loader);
-    }
-
-    private static boolean isClusterConfigured() {
-        return environment(KUBECONFIG_VARIABLE) != null;
-    }
-
-    /** Prints how to provide a cluster if there is no Docker. The result is stored, so this happens once. */
-    private static boolean isDockerAvailable() {
-        boolean docker = DockerClientFactory.instance().isDockerAvailable();
-        if (!docker) {
-            System.out.println(SETUP_HINT);
-        }
-        return docker;
     }
 
     private static @Nullable String environment(String name) {

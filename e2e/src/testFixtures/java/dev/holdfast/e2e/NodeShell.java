@@ -3,6 +3,7 @@ package dev.holdfast.e2e;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static java.util.Objects.requireNonNull;
 import static org.awaitility.Awaitility.await;
+import static org.junit.jupiter.api.Assumptions.assumeFalse;
 
 import io.fabric8.kubernetes.api.model.ContainerStatus;
 import io.fabric8.kubernetes.api.model.Pod;
@@ -28,8 +29,7 @@ record NodeShell(Kube kube, Map<String, String> pods) {
     static final String FOLDER = "/var/tmp/holdfast-e2e";
 
     private static final String NAME = "node-shell";
-    private static final String FIND_API_SERVERS_COMMAND =
-            "grep -slxE 'kube-apiserver|k3s-server' /proc/[0-9]*/comm | cut -d/ -f3";
+    private static final String FIND_API_SERVERS_COMMAND = "grep -slx kube-apiserver /proc/[0-9]*/comm | cut -d/ -f3";
 
     /**
      * Does the same as {@code ip link set dev … up} or {@code down}, for images without {@code ip}. The ioctls are
@@ -107,8 +107,14 @@ record NodeShell(Kube kube, Map<String, String> pods) {
         return kube.exec(requireNonNull(pods.get(machine), machine), "shell", "sh", "-c", script);
     }
 
-    /** Freezes the API server for a while. Returns when it no longer responds, and fails if that does not happen. */
+    /**
+     * Freezes the API server for a while. Returns when it no longer responds, and fails if that does not happen. On K3s,
+     * it skips the test instead.
+     */
     void freezeApiServer(Duration outage) {
+        assumeFalse(
+                kube.client().getKubernetesVersion().getGitVersion().contains("k3s"),
+                "K3s runs its API server in one process with the kubelet, which would freeze too");
         String machine = machines().stream()
                 .filter(each -> !run(each, FIND_API_SERVERS_COMMAND).isBlank())
                 .findFirst()
