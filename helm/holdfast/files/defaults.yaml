@@ -18,7 +18,7 @@ operator:
   replicas: 2
   resources:
     requests:
-      cpu: 50m
+      cpu: 250m
       memory: 192Mi
     limits:
       memory: 384Mi

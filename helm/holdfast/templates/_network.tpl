@@ -15,7 +15,7 @@
 {{- end -}}
 {{- end -}}
 {{- if not $operator.hostNetworkCIDRs -}}
-{{- fail "operator.hostNetwork needs operator.hostNetworkCIDRs, or the NetworkPolicies of the Redis nodes would block the operator; list the address ranges of your Kubernetes nodes, such as [10.0.0.0/16]; see docs/network.md#the-hosts-network" -}}
+{{- fail "operator.hostNetwork needs operator.hostNetworkCIDRs, or the NetworkPolicies of the Redis nodes would block the operator; list the address ranges of your Kubernetes nodes, such as [10.0.0.0/16], and with Calico also the pod range; see docs/network.md#the-hosts-network" -}}
 {{- end -}}
 {{- range $operator.hostNetworkCIDRs -}}
 {{- include "holdfast.checkCidr" . -}}

@@ -20,8 +20,18 @@ Every template that reads a value includes this first. */}}
 {{- include "holdfast.duration" (list "monitoring.podMonitors" $values.monitoring.podMonitors "interval" "1s" "1m" "15s or 1m") -}}
 {{- include "holdfast.completeSidecarCpu" . -}}
 {{- include "holdfast.checkTexts" $values -}}
+{{- include "holdfast.fitOperatorCpu" ($values.operator.resources | default dict) -}}
 {{- include "holdfast.checkSidecarMemory" . -}}
 {{- include "holdfast.checkNetwork" . -}}
+{{- end -}}
+{{- end -}}
+
+{{/* Lowers the operator's default CPU request to its limit, because the API server refuses a request above the limit. */}}
+{{- define "holdfast.fitOperatorCpu" -}}
+{{- $limit := (.limits).cpu | toString -}}
+{{- $millicores := mulf (trimSuffix "m" $limit | float64) (hasSuffix "m" $limit | ternary 1 1000) -}}
+{{- if and (eq ((.requests).cpu | toString) "250m") (gt $millicores 0.0) (lt $millicores 250.0) -}}
+{{- $_ := set .requests "cpu" $limit -}}
 {{- end -}}
 {{- end -}}
 

@@ -2,9 +2,12 @@ package dev.holdfast.e2e;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.holdfast.kit.CommandLine;
+import dev.holdfast.kit.Executables;
 import java.io.IOException;
 import java.math.BigDecimal;
 import java.nio.file.Files;
@@ -191,6 +194,28 @@ class ChartValuesTest {
         assertThat(pod(host).at("/hostNetwork").asBoolean()).isTrue();
     }
 
+    @ParameterizedTest
+    @CsvSource({"true, cilium.io, true", "true, example.com, false", "false, cilium.io, false"})
+    void ciliumAdmitsAnOperatorOnTheHostsNetworkToTheRedisPods(boolean hostNetwork, String group, boolean hasPolicy)
+            throws IOException {
+        assumeTrue(Executables.has("helm"), "needs helm on the PATH");
+
+        String manifests = CommandLine.of("helm", "template", Project.CHART.toString(), "--namespace=holdfast-system")
+                .with("--api-versions=" + group + "/v2/CiliumClusterwideNetworkPolicy")
+                .with("--set=operator.hostNetwork=" + hostNetwork)
+                .with("--set-json=operator.hostNetworkCIDRs=" + (hostNetwork ? "[\"10.0.0.0/16\"]" : "[]"))
+                .output();
+
+        assertThat(new RenderedChart(Manifests.read(manifests)).ofKind("CiliumClusterwideNetworkPolicy"))
+                .hasSize(hasPolicy ? 1 : 0)
+                .allSatisfy(policy -> {
+                    assertThat(policy.at("/spec/ingress/0/fromEntities")).hasToString("[\"host\",\"remote-node\"]");
+                    assertThat(policy.at("/spec/endpointSelector/matchLabels/app.kubernetes.io~1name")
+                                    .asText())
+                            .isEqualTo("holdfast-redis");
+                });
+    }
+
     @Test
     void commonLabelsAreOnEveryObjectButInNoSelectorAndReplaceNoOtherLabel() throws IOException {
         String everything = """
@@ -274,6 +299,20 @@ class ChartValuesTest {
         }
     }
 
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', textBlock = """
+            {limits: {cpu: 200m}}                       | 200m
+            {limits: {cpu: 0.1}}                        | 0.1
+            {limits: {cpu: 1}}                          | 250m
+            {limits: {cpu: 200m}, requests: {cpu: 20m}} | 20m
+            """)
+    void operatorsDefaultCpuRequestStaysWithinItsLimit(String resources, String request) throws IOException {
+        RenderedChart chart = chart("operator: {resources: " + resources + '}');
+
+        assertThat(pod(chart).at("/containers/0/resources/requests/cpu").asText())
+                .isEqualTo(request);
+    }
+
     @Test
     void nullStillRemovesResourcesTheBudgetAndTheLabelOfTheDashboard() throws IOException {
         RenderedChart chart = chart("""
@@ -282,7 +321,7 @@ class ChartValuesTest {
                 """);
 
         assertThat(chart.manifest("Deployment", "holdfast-operator").at("/spec/template/spec/containers/0/resources"))
-                .isEqualTo(Kube.json("{\"requests\":{\"cpu\":\"50m\",\"memory\":\"192Mi\"}}"));
+                .isEqualTo(Kube.json("{\"requests\":{\"cpu\":\"250m\",\"memory\":\"192Mi\"}}"));
         assertThat(chart.names("PodDisruptionBudget")).isEmpty();
         assertThat(chart.manifest("ConfigMap", "holdfast-dashboard")
                         .at("/metadata/labels")

@@ -57,6 +57,20 @@ class MonitoringChartTest {
     }
 
     @Test
+    void podMonitorForOpenShiftScrapesTheSamePodsAsTheCharts() throws IOException {
+        var documented = Manifests.read(ManualSection.of("monitoring.md", "On OpenShift")
+                        .blocks("yaml")
+                        .getFirst())
+                .getFirst();
+        var monitor = RenderedChart.chart(PODS, "true").manifest("PodMonitor", "holdfast-sidecars");
+
+        assertThat(documented.at("/spec/selector")).isEqualTo(monitor.at("/spec/selector"));
+        assertThat(documented.at("/spec/podMetricsEndpoints/0").properties())
+                .hasSize(3)
+                .isSubsetOf(monitor.at("/spec/podMetricsEndpoints/0").properties());
+    }
+
+    @Test
     void podMonitorUsesThePortOfTheOperator() {
         var chart = RenderedChart.chart(PODS, "true");
         var monitor = chart.manifest("PodMonitor", "holdfast-operator");

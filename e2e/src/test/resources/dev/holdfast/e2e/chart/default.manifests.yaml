@@ -512,7 +512,7 @@ spec:
             limits:
               memory: 384Mi
             requests:
-              cpu: 50m
+              cpu: 250m
               memory: 192Mi
           securityContext:
             allowPrivilegeEscalation: false

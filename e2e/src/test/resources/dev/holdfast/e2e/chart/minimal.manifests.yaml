@@ -484,7 +484,7 @@ spec:
             limits:
               memory: 384Mi
             requests:
-              cpu: 50m
+              cpu: 250m
               memory: 192Mi
           securityContext:
             allowPrivilegeEscalation: false
