@@ -394,9 +394,7 @@ class QuarantineBoundsTest {
 
         standby.start();
 
-        await().atMost(AWAIT_TIMEOUT)
-                .until(() -> SecretStore.decodedValue(requireNonNull(operator.secret(NODES)), BOUNDS)
-                        .contains("\nclock "));
+        await().atMost(AWAIT_TIMEOUT).until(() -> !quarantines.isEmpty() && doAllNodesVote());
         assertThat(quarantines).first().matches(lasted -> lasted.compareTo(ofSeconds(4)) > 0);
     }
 
@@ -431,7 +429,26 @@ class QuarantineBoundsTest {
         await().atMost(AWAIT_TIMEOUT).until(() -> !leaders.getFirst().clusterRedisLacksQuorum());
 
         assertThat(Instant.now()).isAfter(Instant.parse(expectedAt)).isAfter(lostAt.plusSeconds(6));
-        assertThat(SecretStore.decodedValue(requireNonNull(operator.secret(NODES)), BOUNDS))
-                .contains("\nclock ");
+    }
+
+    @Test
+    void secondLossSoonAfterTheFirstIsShortenedToo() throws IOException {
+        maxLeaseDuration = "10m";
+        start();
+        apply("payments", "{leaseDuration: 6s}");
+
+        for (int loss = 0; loss < 2; loss++) {
+            for (int slot = 0; slot < 3; slot++) {
+                redis.replace("holdfast-cluster-" + slot);
+                operator.makeUnready("holdfast-cluster-" + slot);
+            }
+            await().atMost(AWAIT_TIMEOUT).until(() -> !doAllNodesVote());
+            operator.bringUpNodes("cluster", 3);
+            await().atMost(AWAIT_TIMEOUT).until(this::doAllNodesVote);
+        }
+    }
+
+    private boolean doAllNodesVote() {
+        return operator.nodeSet("cluster").getStatus().nodes().stream().allMatch(node -> node.state() == State.Voting);
     }
 }

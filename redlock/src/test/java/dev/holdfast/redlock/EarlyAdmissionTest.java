@@ -108,6 +108,18 @@ class EarlyAdmissionTest {
                 .startsWith("I4");
     }
 
+    /** The shortest quarantine of these schedules is ten seconds. */
+    @Test
+    void tokensRiseThroughRepeatedLossesWhileWallClocksAgreeWithinTheShortenedQuarantine() {
+        List<Long> seeds =
+                LongStream.rangeClosed(1, SampleSize.of(100, 2000)).boxed().toList();
+
+        assertThat(seeds)
+                .allSatisfy(seed -> assertThat(TotalLossSchedules.runRandom(seed, ofSeconds(10)))
+                        .isNull());
+        assertThat(seeds).anyMatch(seed -> TotalLossSchedules.runRandom(seed, ofSeconds(20)) != null);
+    }
+
     @ParameterizedTest
     @CsvSource({"10, 0, 11", "10, 1000, 22", "60, 0, 64", "60, 1000, 127"})
     void quorumVotesWhenItIsExpected(int bound, int secondIsDownFor, int seconds) {

@@ -11,7 +11,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * Hand-written schedules in which all Redis nodes and pods are lost twice, with the default durations. The operator
  * admits the nodes early after the first loss, and a sidecar admits them after the second. Only wall clocks order the
- * three fencing tokens.
+ * three fencing tokens. {@link #runRandom} has longer series of losses.
  */
 final class TotalLossSchedules {
 
@@ -47,15 +47,7 @@ final class TotalLossSchedules {
                 operator.advanceWallClock(operatorAhead);
                 nodes.operator(MAX_LEASE_DURATION, LOCK.leaseDuration(), operator, rules);
             }
-            List<Acquisition> results = new ArrayList<>();
-            nodes.engine("pod", MAX_LEASE_DURATION, pod, rules)
-                    .start()
-                    .contend(LOCK, Contender.FOREVER, results::add)
-                    .start();
-            while (results.isEmpty()) {
-                nodes.advance(Duration.ofMillis(100));
-            }
-            long token = ((Acquisition.Acquired) results.getFirst()).lease().fencingToken();
+            long token = awaitToken(nodes, pod, rules);
             if (token <= last) {
                 return Invariant.I4.describeViolation("the token fell after loss " + loss);
             }
@@ -65,5 +57,49 @@ final class TotalLossSchedules {
             IntStream.range(0, 3).forEach(node -> nodes.restart(node, Duration.ZERO));
         }
         return null;
+    }
+
+    /**
+     * Runs a series of total losses at random intervals, all of whose quarantines the operator shortens. Each loss has a
+     * new operator and a new holder, whose wall clocks are ahead by none, some or all of the maximum skew.
+     *
+     * @return the violation, or null
+     */
+    static @Nullable String runRandom(long seed, Duration maxSkew) {
+        VirtualNodes nodes = new VirtualNodes(seed);
+        long last = 0;
+        for (int loss = 0; loss < 8; loss++) {
+            VirtualProcess pod = new VirtualProcess(nodes);
+            VirtualProcess operator = new VirtualProcess(nodes);
+            for (VirtualProcess each : List.of(pod, operator)) {
+                each.advanceWallClock(
+                        maxSkew.multipliedBy(nodes.random.nextInt(3)).dividedBy(2));
+            }
+            // The bound rises and falls with the locks of a namespace, and with it the lead of the tokens.
+            Duration bound = LOCK.leaseDuration().multipliedBy(1 + nodes.random.nextInt(3));
+            nodes.operator(MAX_LEASE_DURATION, bound, operator, SafetyRules.DEFAULT);
+            long token = awaitToken(nodes, pod, SafetyRules.DEFAULT);
+            if (token <= last) {
+                return Invariant.I4.describeViolation("the token fell after loss " + loss);
+            }
+            last = token;
+            nodes.advance(Duration.ofSeconds(nodes.random.nextBoolean() ? 0 : nodes.random.nextInt(60)));
+            pod.kill();
+            operator.kill();
+            IntStream.range(0, 3).forEach(node -> nodes.restart(node, Duration.ofSeconds(nodes.random.nextInt(2))));
+        }
+        return null;
+    }
+
+    private static long awaitToken(VirtualNodes nodes, VirtualProcess pod, SafetyRules rules) {
+        List<Acquisition> results = new ArrayList<>();
+        nodes.engine("pod", MAX_LEASE_DURATION, pod, rules)
+                .start()
+                .contend(LOCK, Contender.FOREVER, results::add)
+                .start();
+        while (results.isEmpty()) {
+            nodes.advance(Duration.ofMillis(100));
+        }
+        return ((Acquisition.Acquired) results.getFirst()).lease().fencingToken();
     }
 }

@@ -9,6 +9,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
+import java.util.regex.Pattern;
 
 /**
  * The lease bound of each namespace's logical node set on the cluster's Redis. A logical set is one namespace's key
@@ -20,13 +21,13 @@ import java.util.TreeMap;
  * lose a bound. It is never safe to revert to an older one, which may be too low.
  *
  * @param boundsBySetUid the lease bound of each logical set, by its uid
- * @param quarantineLastEndedByWallClockAt when the operator last let Redis nodes leave quarantine early by relying on wall clocks
  */
-record LeaseBounds(Map<String, LeaseBound> boundsBySetUid, Optional<Instant> quarantineLastEndedByWallClockAt) {
+record LeaseBounds(Map<String, LeaseBound> boundsBySetUid) {
 
-    static final LeaseBounds NONE = new LeaseBounds(Map.of(), Optional.empty());
+    static final LeaseBounds NONE = new LeaseBounds(Map.of());
 
-    private static final String KEY_FOR_QUARANTINE_ENDED_BY_WALL_CLOCK = "clock";
+    /** Formats up to 7 stored in this line when a quarantine had last ended by the wall clock. */
+    private static final Pattern OBSOLETE_CLOCK_LINE = Pattern.compile("\nclock \\S+");
 
     LeaseBounds {
         boundsBySetUid = Map.copyOf(boundsBySetUid);
@@ -59,7 +60,7 @@ record LeaseBounds(Map<String, LeaseBound> boundsBySetUid, Optional<Instant> qua
     LeaseBounds withZeroLeaseBoundsForNewSets(List<String> uids) {
         Map<String, LeaseBound> changed = new HashMap<>(boundsBySetUid);
         uids.forEach(uid -> changed.putIfAbsent(uid, new LeaseBound(Duration.ZERO, Optional.empty())));
-        return new LeaseBounds(changed, quarantineLastEndedByWallClockAt);
+        return new LeaseBounds(changed);
     }
 
     /**
@@ -74,7 +75,7 @@ record LeaseBounds(Map<String, LeaseBound> boundsBySetUid, Optional<Instant> qua
         Map<String, LeaseBound> changed = new HashMap<>(boundsBySetUid);
         requiredBoundsBySetUid.forEach((uid, duration) -> changed.computeIfPresent(
                 uid, (_, bound) -> duration.compareTo(maxLeaseDuration) < 0 ? bound.atLeast(duration) : null));
-        return new LeaseBounds(changed, quarantineLastEndedByWallClockAt);
+        return new LeaseBounds(changed);
     }
 
     /**
@@ -84,7 +85,6 @@ record LeaseBounds(Map<String, LeaseBound> boundsBySetUid, Optional<Instant> qua
      */
     String serialize(String header) {
         List<String> lines = new ArrayList<>(List.of(header));
-        quarantineLastEndedByWallClockAt.ifPresent(at -> lines.add(KEY_FOR_QUARANTINE_ENDED_BY_WALL_CLOCK + ' ' + at));
         new TreeMap<>(boundsBySetUid)
                 .forEach((uid, bound) -> lines.add(uid
                         + ' '
@@ -96,26 +96,22 @@ record LeaseBounds(Map<String, LeaseBound> boundsBySetUid, Optional<Instant> qua
     /**
      * Parses serialized bounds. Returns {@link #NONE} unless {@link #serialize} has written exactly this text and header.
      */
-    static LeaseBounds parse(String text, String header) {
+    static LeaseBounds parse(String stored, String header) {
+        String text = OBSOLETE_CLOCK_LINE.matcher(stored).replaceFirst("");
         Map<String, LeaseBound> bounds = new HashMap<>();
-        Optional<Instant> quarantineLastEndedByWallClockAt = Optional.empty();
         try {
             for (String line : text.lines().skip(1).toList()) {
                 String[] words = line.split(" ", -1);
                 if (words.length < 2) {
                     return NONE;
-                } else if (words[0].equals(KEY_FOR_QUARANTINE_ENDED_BY_WALL_CLOCK)) {
-                    quarantineLastEndedByWallClockAt = Optional.of(Instant.parse(words[1]));
-                } else {
-                    Optional<Instant> until =
-                            words.length > 2 ? Optional.of(Instant.parse(words[2])) : Optional.empty();
-                    bounds.put(words[0], new LeaseBound(Duration.parse(words[1]), until));
                 }
+                Optional<Instant> until = words.length > 2 ? Optional.of(Instant.parse(words[2])) : Optional.empty();
+                bounds.put(words[0], new LeaseBound(Duration.parse(words[1]), until));
             }
         } catch (DateTimeException _) {
             return NONE;
         }
-        LeaseBounds read = new LeaseBounds(bounds, quarantineLastEndedByWallClockAt);
+        LeaseBounds read = new LeaseBounds(bounds);
         return read.serialize(header).equals(text) ? read : NONE;
     }
 }

@@ -79,7 +79,7 @@ final class PendingLeaseBounds {
                 after.put(uid, bound);
             }
         });
-        return new LeaseBounds(after, before.quarantineLastEndedByWallClockAt());
+        return new LeaseBounds(after);
     }
 
     private LeaseBound newPendingBound() {

@@ -80,7 +80,7 @@ public final class Quarantines {
         this.trustsWallClocks = settings.trustsWallClocks();
         this.leaseBoundsStore = new LeaseBoundsStore(client);
         this.pendingLeaseBounds = new PendingLeaseBounds(client, pods, wallClock, settings.secretPropagationTimeout());
-        this.wallClockRecoveryPolicy = new WallClockRecoveryPolicy(leaseBoundsStore, wallClock, System::nanoTime);
+        this.wallClockRecoveryPolicy = new WallClockRecoveryPolicy(System::nanoTime);
     }
 
     /** Stores a lease bound of zero for new logical sets. Call it before their uids are published anywhere. */
@@ -176,7 +176,7 @@ public final class Quarantines {
             @Override
             public CompletionStage<Boolean> mayUseClock(Duration watchedFor) {
                 return inBackground(() -> wallClockRecoveryPolicy.mayEndQuarantineEarly(
-                        set, watchedFor, () -> nodes.clockOffsets(wallClock::instant)));
+                        watchedFor, () -> nodes.clockOffsets(wallClock::instant)));
             }
         };
     }

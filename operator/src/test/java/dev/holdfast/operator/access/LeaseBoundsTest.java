@@ -32,7 +32,7 @@ class LeaseBoundsTest {
         Map<String, LeaseBound> bounds = new HashMap<>();
         random.ints(random.nextInt(6), 0, 6)
                 .forEach(uid -> bounds.put("u" + uid, new LeaseBound(duration().dividedBy(2), instant())));
-        return new LeaseBounds(bounds, instant());
+        return new LeaseBounds(bounds);
     }
 
     @Test
@@ -54,6 +54,13 @@ class LeaseBoundsTest {
 
         assertThat(bounds.confirmedLeaseBound("e9a5e1c1-3a9d-4278-8dd9-360ee39cecc1"))
                 .hasValue(Duration.ofSeconds(20));
+    }
+
+    @Test
+    void boundsOpenBesideTheTimeThatEarlierFormatsStored() {
+        LeaseBounds bounds = LeaseBounds.parse("a\nclock 2027-01-01T00:00:00.123Z\nu1 PT20S", "a");
+
+        assertThat(bounds.confirmedLeaseBound("u1")).hasValue(Duration.ofSeconds(20));
     }
 
     @Test

@@ -3,48 +3,18 @@ package dev.holdfast.operator.access;
 import static java.time.Duration.ofSeconds;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.holdfast.crds.RedisNodeSet;
-import dev.holdfast.operator.ApiServer;
-import dev.holdfast.operator.RealApiServer;
-import dev.holdfast.operator.api.SecretStore;
 import dev.holdfast.redlock.redis.SharedNodes.Outcome;
-import io.fabric8.kubernetes.client.KubernetesClient;
-import io.fabric8.kubernetes.client.utils.Serialization;
-import java.time.Clock;
 import java.time.Duration;
 import java.util.List;
-import java.util.Map;
-import java.util.UUID;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-@ExtendWith(RealApiServer.class)
 class WallClockRecoveryPolicyTest {
 
-    private final String name = "set-" + UUID.randomUUID();
-    private final RedisNodeSet set = Serialization.unmarshal(
-            "metadata: {name: " + name + ", namespace: default}\nspec: {maxLeaseDuration: 1m}", RedisNodeSet.class);
-    private KubernetesClient client;
-    private KubernetesClient operator;
     private long nanos;
-
-    @BeforeEach
-    void createSecret(ApiServer server) {
-        client = server.client();
-        operator = server.operatorClient();
-        client.resource(SecretStore.secretBuilder(name, "default", "holdfast-" + name + "-nodes", Map.of())
-                        .build())
-                .create();
-    }
-
-    private WallClockRecoveryPolicy replica(Duration later) {
-        return new WallClockRecoveryPolicy(
-                new LeaseBoundsStore(operator), Clock.offset(Clock.systemUTC(), later), () -> nanos);
-    }
+    private final WallClockRecoveryPolicy policy = new WallClockRecoveryPolicy(() -> nanos);
 
     private static List<Outcome<Duration>> offsets(String millis) {
         return Stream.of(millis.split(" ", -1))
@@ -54,8 +24,8 @@ class WallClockRecoveryPolicyTest {
                 .toList();
     }
 
-    private boolean isAllowed(WallClockRecoveryPolicy replica, int watchedSeconds) {
-        return replica.mayEndQuarantineEarly(set, ofSeconds(watchedSeconds), () -> offsets("0 0 0"));
+    private boolean isAllowed(int watchedSeconds, String millis) {
+        return policy.mayEndQuarantineEarly(ofSeconds(watchedSeconds), () -> offsets(millis));
     }
 
     @ParameterizedTest
@@ -67,30 +37,19 @@ class WallClockRecoveryPolicyTest {
         "0 down down, false"
     })
     void clocksOfTheOperatorAndOfAllRespondingNodesMustAgree(String millis, boolean isAllowed) {
-        assertThat(replica(Duration.ZERO).mayEndQuarantineEarly(set, ofSeconds(10), () -> offsets(millis)))
-                .isEqualTo(isAllowed);
+        assertThat(isAllowed(10, millis)).isEqualTo(isAllowed);
     }
 
     @Test
-    void oneLossInMaxLeaseDurationIsAllowedAcrossReplicas() {
-        WallClockRecoveryPolicy first = replica(Duration.ZERO);
-        assertThat(isAllowed(first, 10)).isTrue();
+    void clocksAreCheckedOnceForEachLoss() {
+        assertThat(isAllowed(10, "0 0 0")).isTrue();
         nanos += ofSeconds(15).toNanos();
 
-        assertThat(isAllowed(first, 20)).as("another node of the same loss").isTrue();
-        assertThat(isAllowed(first, 10)).as("a later loss").isFalse();
-        assertThat(isAllowed(replica(ofSeconds(20)), 10)).isFalse();
-        assertThat(isAllowed(replica(ofSeconds(-100)), 10)).isFalse();
-        assertThat(isAllowed(replica(ofSeconds(61)), 10)).isTrue();
-    }
-
-    @Test
-    void nothingIsAllowedThatCannotBeRecorded() {
-        client.secrets()
-                .inNamespace("default")
-                .withName("holdfast-" + name + "-nodes")
-                .delete();
-
-        assertThat(isAllowed(replica(Duration.ZERO), 10)).isFalse();
+        assertThat(isAllowed(20, "0 0 5000"))
+                .as("another node of the same loss")
+                .isTrue();
+        assertThat(isAllowed(10, "0 0 5000")).as("a later loss").isFalse();
+        nanos += ofSeconds(15).toNanos();
+        assertThat(isAllowed(10, "0 0 0")).as("a third loss").isTrue();
     }
 }
