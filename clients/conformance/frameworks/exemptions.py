@@ -23,6 +23,7 @@ TESTED_ELSEWHERE = [
     Exemption("examples/migrate/*.go", "", "MigrationE2eTest"),
     Exemption("docs/jobs.md", "holdfast.dev/locks: nightly", f"{WHEN_HELD}, JobMutexE2eTest"),
     Exemption("docs/jobs.md", "helm.sh/hook", f"{WHEN_HELD}, HelmHookE2eTest"),
+    Exemption("docs/scheduled-jobs.md", "kind: CronJob", "CronJobE2eTest"),
     Exemption("examples/job-mutex/*", "WhenHeld", f"{WHEN_HELD}, JobMutexE2eTest"),
     Exemption("examples/job-limit/jobs.yaml", "WhenHeld", f"{WHEN_HELD}, JobMutexE2eTest"),
     Exemption("examples/guarded-job/job.yaml", "", "ApplicationExamplesE2eTest, and the row supervisor-migration"),

@@ -116,7 +116,7 @@ public class Main {
 
 def python(containing: str) -> dict[str, str]:
     page = "clients/python/README.md"
-    setup = statement(page, "import timedelta") + "import holdfast\n" + statement(page, "holdfast.Client()")
+    setup = statement(page, "from datetime") + "import holdfast\n" + statement(page, "holdfast.Client()")
     return {"app.py": fill(PYTHON, setup, statement(page, containing))}
 
 

@@ -174,13 +174,6 @@ ROWS = [
     gunicorn("gunicorn", "", workers=2),
     gunicorn("gunicorn-gevent", "--worker-class=gevent --preload", workers=1),
     Workers(
-        name="apscheduler",
-        files={"scheduler.py": source("examples/recipes/scheduler.py")},
-        command="python scheduler.py",
-        locks=REPORTS,
-        finishes_step=True,
-    ),
-    Workers(
         name="python",
         files={"app.py": PYTHON + statement("clients/python/README.md", "client.lead(")},
         command="python app.py",
