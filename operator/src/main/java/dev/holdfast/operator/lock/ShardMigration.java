@@ -293,7 +293,7 @@ final class ShardMigration {
 
     /**
      * Reports the pods that run with a different shard count. A pod that was created at the moment of a change may
-     * still have received the old count.
+     * still have received the old count. A pod that has confirmed the count merely has not reported its release yet.
      */
     private static Optional<Waiting> checkForPodsWithOtherShardCount(int count, LockHolders pods) {
         List<Pod> strays = pods.livePods().stream()
@@ -301,12 +301,14 @@ final class ShardMigration {
                         .filter(report -> report.of() != count)
                         .isPresent())
                 .toList();
+        boolean areSwitching =
+                strays.stream().allMatch(pod -> ShardResize.hasConfirmedShardCount(count, pods.lockName(), pod));
         return strays.isEmpty()
                 ? Optional.empty()
                 : Optional.of(new Waiting(
                         REASON_SHARD_COUNT_CHANGING,
                         "the lock has " + count + " shards, but these pods run with another number: "
-                                + formatPodNames(strays) + "; delete them"));
+                                + formatPodNames(strays) + (areSwitching ? "; they are switching" : "; delete them")));
     }
 
     private static String shardCountChangeMessage(
@@ -317,7 +319,7 @@ final class ShardMigration {
                 : "the lock keeps " + currentShardCount + " shards until the sidecars of these pods are ready for "
                         + desiredShardCount + ": "
                         + formatPodNames(remainingPods)
-                        + "; if that lasts, they are cut off from the API server, so check the network or restart them";
+                        + "; if that lasts for minutes, check that they reach the API server";
     }
 
     private static String modeChangeMessage(DistributedLock lock, List<Pod> remainingPods, Duration lease) {

@@ -117,6 +117,9 @@ record TermEndReasons(DistributedLockSpec spec, LockHolders pods, Instant now) {
         if (until.plus(MAX_AGE_TO_INFER_END_REASON).isBefore(now)) {
             return requested.orElse(OBSERVED_TOO_LATE).applyTo(term, until);
         }
+        if (isSharded() && isPausingShards(pod)) {
+            return new EndReason("Suspended", null).applyTo(term, until);
+        }
         if (pod.isEmpty() || (requested.isEmpty() && pod.get().getMetadata().getDeletionTimestamp() != null)) {
             return new EndReason("PodDeleted", null).applyTo(term, until);
         }
@@ -124,6 +127,17 @@ record TermEndReasons(DistributedLockSpec spec, LockHolders pods, Instant now) {
         // the term's start. A restarted sidecar may have resumed the lease, and that restart did not end the term.
         String reported = holder.map(Holder::since).orElse(term.since());
         return inferEndReasonFromPodStatus(pod.get(), term, reported, until).applyTo(term, until);
+    }
+
+    /**
+     * Whether the lock is paused, by its spec or for a new number of shards. Sidecars then release their shards without a
+     * hand-over request. The pod's report covers a pause that is already over.
+     */
+    private boolean isPausingShards(Optional<Pod> owner) {
+        return spec.suspends()
+                || ShardResize.of(Objects.requireNonNullElse(spec.shards(), 0), pods)
+                        .requiresPause()
+                || owner.filter(pods::isSuspended).isPresent();
     }
 
     /**

@@ -24,12 +24,14 @@ import java.util.Random;
 import java.util.TreeMap;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 class ShardClaimsTest {
 
     private static final Instant START = Instant.parse(AFTER_LOCK_CREATION);
 
-    private final DistributedLock lock = ShardedPods.lock("{mode: Shards, shards: 64}");
+    private DistributedLock lock = ShardedPods.lock("{mode: Shards, shards: 64}");
 
     private List<Turn> history = List.of();
     private List<Holder> known = List.of();
@@ -104,6 +106,35 @@ class ShardClaimsTest {
                 .filteredOn(turn -> turn.pod().equals("a"))
                 .extracting(turn -> turn.slot() + " " + turn.ended())
                 .containsExactly("0 null", "1 Vanished", "2 Released", "63 Released");
+    }
+
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', textBlock = """
+            shards: 64, suspend: true | ''                      | Suspended
+            shards: 32                | 'ready for 32 shards; ' | Suspended
+            shards: 32                | ''                      | Released
+            """)
+    void aShardThatIsReleasedInAPauseEndsAsSuspended(String fields, String message, String ended) {
+        see(0, pod("a", 1, 0, 0, 1));
+        lock = ShardedPods.lock("{mode: Shards, " + fields + '}');
+        Pod releasing = pod("a", 1, 0, 0);
+        releasing.getStatus().getConditions().getFirst().setMessage(message + "holds 1 of 64 shards of orders");
+
+        see(10, releasing);
+
+        assertThat(history).extracting(Turn::ended).containsExactly(null, ended);
+    }
+
+    @Test
+    void aPodReportsAPauseThatIsAlreadyOver() {
+        see(0, pod("a", 1, 0, 0, 1));
+        Pod paused = pod("a", 1, 10);
+        paused.getStatus().getConditions().getFirst().setStatus("False");
+        paused.getStatus().getConditions().getFirst().setReason("Suspended");
+
+        see(10, paused);
+
+        assertThat(history).extracting(Turn::ended).containsExactly("Suspended", "Suspended");
     }
 
     @Test

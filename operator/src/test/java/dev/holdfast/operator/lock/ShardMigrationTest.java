@@ -128,6 +128,22 @@ class ShardMigrationTest {
         assertThat(check(SIXTEEN.replace("16", "32"), pod)).isEqualTo("32 ShardCountChanging");
     }
 
+    @ParameterizedTest
+    @CsvSource({"'ready for 32 shards; ', they are switching", "'', delete them"})
+    void onlyAPodThatHasMissedTheChangeShouldBeDeleted(String confirmation, String advice) {
+        Pod pod = owning(running("a", BEFORE_LOCK_CREATION, "orders=16"), new ShardReport(16, List.of()));
+        pod.getStatus().getConditions().getFirst().setMessage(confirmation + "holds 8 of 16 shards of orders");
+
+        LockLayout layout = migration.decideLayout(
+                lock,
+                Optional.of(SIXTEEN.replace("16", "32")),
+                recorded,
+                nodes,
+                LockHolders.of("orders", List.of(pod)));
+
+        assertThat(layout.pendingChange().orElseThrow().message()).endsWith("a; " + advice);
+    }
+
     @Test
     void aDeletedSecretGetsTheNumberOfTheStatusAgain() {
         Pod idle = running("a", AFTER_LOCK_CREATION, "orders=16");
