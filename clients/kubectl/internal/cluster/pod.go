@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"k8s.io/apimachinery/pkg/api/resource"
 )
 
 // Names and ports that the plugin shares with the webhook and the sidecar.
@@ -154,6 +156,17 @@ func (p Pod) HasSidecar() bool {
 // Sidecar returns the sidecar container from the pod's spec. It panics unless HasSidecar is true.
 func (p Pod) Sidecar() Container {
 	return p.Spec.InitContainers[p.sidecarIndex()]
+}
+
+// SidecarCPURequestMillicores returns the sidecar's CPU request, or 0 if the pod has no sidecar or no such request.
+func (p Pod) SidecarCPURequestMillicores() int64 {
+	var resources struct {
+		Requests struct{ CPU resource.Quantity }
+	}
+	if !p.HasSidecar() || json.Unmarshal(p.Sidecar().Resources, &resources) != nil {
+		return 0
+	}
+	return resources.Requests.CPU.MilliValue()
 }
 
 // SidecarStatus returns the sidecar's container status, or the zero value until the kubelet has reported it.

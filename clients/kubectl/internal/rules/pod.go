@@ -43,11 +43,7 @@ const (
 	exitCodePortInUse = 3
 )
 
-const (
-	noWorkerMessage        = "all its workers have ended or are silent"
-	raiseSidecarCPUAdvice  = "set the annotation holdfast.dev/sidecar-cpu-request to 100m or more, and raise any CPU limit"
-	sidecarLacksCPUMessage = "its sidecar lacks CPU; " + raiseSidecarCPUAdvice
-)
+const noWorkerMessage = "all its workers have ended or are silent"
 
 // PodVerdict is the diagnosis of one pod for one lock: its state, and the reason.
 type PodVerdict struct {
@@ -157,7 +153,7 @@ func (d podDiagnoser) diagnoseFromCondition() PodVerdict {
 	case report.Type == "" && d.now.Sub(d.pod.SidecarStatus().State.Running.StartedAt) < firstReportGracePeriod:
 		return PodVerdict{State: PodStarting, Why: "its sidecar has not reported yet"}
 	case report.Type == "":
-		return brokenVerdict("its sidecar does not report, and may not reach the API server; if it lacks CPU, "+raiseSidecarCPUAdvice, logs)
+		return brokenVerdict("its sidecar does not report, and may not reach the API server; if it lacks CPU, "+d.sidecarCPUAdvice(), logs)
 	case report.Reason == cluster.Superseded || d.lock.HasNewerRemoteHolder(d.pod.FencingToken(d.lock.Metadata.Name)):
 		return brokenVerdict("another pod has taken the lock, and its sidecar has not reported since", logs)
 	case report.Status == cluster.True && d.now.Sub(report.LastTransitionTime) < statusUpdateGracePeriod:
@@ -169,13 +165,15 @@ func (d podDiagnoser) diagnoseFromCondition() PodVerdict {
 		}
 		return PodVerdict{State: PodHolding, Why: why, NeedsAttention: true, NextStep: "kubectl holdfast check -n " + d.pod.Metadata.Namespace}
 	case d.pod.SidecarLacksCPU(d.lock.Metadata.Name):
-		return d.markBrokenIfAppContainerFails(brokenVerdict(sidecarLacksCPUMessage, logs))
+		return d.markBrokenIfAppContainerFails(brokenVerdict("its sidecar lacks CPU; "+d.sidecarCPUAdvice(), logs))
 	case d.lock.IsSharded() && (report.Reason == cluster.Campaigning || report.Reason == cluster.NotHeld && cause != cluster.NotHeldStopping):
 		return d.diagnoseWithoutShard(report)
 	case (d.lock.Spec.Suspend || len(d.lock.RemoteClustersPausing()) > 0) && (report.Reason == cluster.Suspended || report.Reason == cluster.Campaigning):
 		// Campaigning also counts as paused here. A sidecar keeps trying to acquire the lock until it learns of the pause,
 		// and the Redis nodes reject its attempts.
 		return d.markBrokenIfAppContainerFails(PodVerdict{State: PodPaused, Why: "the lock is paused"})
+	case report.Reason == cluster.Suspended && d.lock.Condition("Ready").Reason == cluster.ShardCountChanging:
+		return PodVerdict{State: PodPaused, Why: "the number of shards changes"}
 	case report.Reason == cluster.Suspended && d.lock.IsStateOfOtherClustersUnknown():
 		return PodVerdict{State: PodPaused, Why: "another cluster may pause the lock"}
 	case report.Reason == cluster.Suspended:
@@ -205,7 +203,7 @@ func (d podDiagnoser) diagnoseHolder(since time.Time) PodVerdict {
 	}
 	fault, next := d.findFailingContainer()
 	if fault == "" && d.pod.SidecarLacksCPU(d.lock.Metadata.Name) {
-		fault, next = sidecarLacksCPUMessage, d.logsCommand(cluster.SidecarName)
+		fault, next = "its sidecar lacks CPU; "+d.sidecarCPUAdvice(), d.logsCommand(cluster.SidecarName)
 	}
 	lacksWorker := d.pod.LacksWorker(d.lock.Metadata.Name)
 	if fault == "" && lacksWorker {
@@ -301,6 +299,14 @@ func (d podDiagnoser) describeStartFailure(container cluster.ContainerStatus, su
 		return subject + " keeps ending", d.logsCommand(container.Name) + " --previous"
 	}
 	return subject + " cannot start: " + container.State.String(), d.describePodCommand()
+}
+
+// sidecarCPUAdvice says how to give the sidecar more CPU. The default request is at most 100m.
+func (d podDiagnoser) sidecarCPUAdvice() string {
+	if d.pod.SidecarCPURequestMillicores() >= 100 {
+		return "raise any CPU limit, and check the load of its Kubernetes node"
+	}
+	return "set the annotation holdfast.dev/sidecar-cpu-request to 100m or more, and raise any CPU limit"
 }
 
 func (d podDiagnoser) describeUnreachableNode() (fault, next string) {

@@ -96,29 +96,50 @@ const (
 	maxShardOwnerCrashesPerWindow = 2
 )
 
-// flappingShards returns the shards that keep changing owner, and their number of changes. If several do, it returns
-// only those with the most changes. Terms that ended by a pod deletion, as in a rollout, or by a pause do not count.
+// rebalancingWindow is how close in time a shard's move is to the moves that even out the load again.
+const rebalancingWindow = 5 * time.Second
+
+// flappingShards returns the shards that keep losing their owner, and how often they did. If several do, it returns only
+// those with the most crashes, or else with the most changes. Terms that ended by a pod deletion, as in a rollout, by a
+// pause, or by the rebalancing that followed another shard's failure do not count.
 func (a lockAssessor) flappingShards() (shards []int, times int) {
-	shards = []int{}
-	for shard := range a.Lock.ShardCount() {
-		changes, crashes := 0, 0
-		for _, term := range a.Lock.Status.History {
-			if term.SlotNumber() != shard || term.Until == nil || term.EndReason == cluster.EndedPodDeleted || term.EndReason == cluster.EndedSuspended || a.now.Sub(*term.Until) > flappingWindow {
-				continue
-			}
-			if changes++; a.endedInCrash(term) {
-				crashes++
-			}
+	recent := slices.DeleteFunc(slices.Clone(a.Lock.Status.History), func(term cluster.Term) bool {
+		return term.Until == nil || term.EndReason == cluster.EndedPodDeleted || term.EndReason == cluster.EndedSuspended || a.now.Sub(*term.Until) > flappingWindow
+	})
+	changes, crashes := map[int]int{}, map[int]int{}
+	for _, term := range recent {
+		if a.endedInCrash(term) {
+			crashes[term.SlotNumber()]++
 		}
-		switch {
-		case changes <= maxShardOwnerChangesPerWindow && crashes <= maxShardOwnerCrashesPerWindow:
-		case changes > times:
-			shards, times = []int{shard}, changes
-		case changes == times:
+		if !slices.ContainsFunc(recent, func(other cluster.Term) bool { return mayHaveDisplaced(other, term) }) {
+			changes[term.SlotNumber()]++
+		}
+	}
+	if shards, times = a.shardsWithHighestCount(crashes); times > maxShardOwnerCrashesPerWindow {
+		return shards, times
+	} else if shards, times = a.shardsWithHighestCount(changes); times > maxShardOwnerChangesPerWindow {
+		return shards, times
+	}
+	return []int{}, 0
+}
+
+func (a lockAssessor) shardsWithHighestCount(countByShard map[int]int) (shards []int, highest int) {
+	for shard := range a.Lock.ShardCount() {
+		if count := countByShard[shard]; count > highest {
+			shards, highest = []int{shard}, count
+		} else if count == highest {
 			shards = append(shards, shard)
 		}
 	}
-	return shards, times
+	return shards, highest
+}
+
+// mayHaveDisplaced reports whether the end of one term may have ended another by rebalancing. A pod that gets a shard too
+// many hands over its highest one (see the Java class ShardPlan), so a failing shard displaces only higher ones, and
+// none that its pod had at the same time.
+func mayHaveDisplaced(cause, term cluster.Term) bool {
+	wereHeldTogether := cause.Pod == term.Pod && term.Since.Before(*cause.Until)
+	return cause.SlotNumber() < term.SlotNumber() && !wereHeldTogether && term.Until.Sub(*cause.Until).Abs() <= rebalancingWindow
 }
 
 // endedInCrash reports whether a finished term ended because its holder crashed. The term's end reason is not enough:

@@ -3,12 +3,13 @@ package dev.holdfast.local;
 import static java.util.Objects.requireNonNull;
 
 import dev.holdfast.local.TermLog.ObservedTerm;
+import dev.holdfast.local.TermLog.TermEndReason;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Objects;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 
 /**
  * The current owners of a lock's shards.
@@ -21,6 +22,7 @@ record ShardOwners(int shardCount, List<ObservedTerm> currentTerms) {
     private static final Duration FLAPPING_WINDOW = Duration.ofMinutes(10);
     private static final int MAX_OWNER_CHANGES_PER_FLAPPING_WINDOW = 5;
     private static final int MAX_OWNER_CRASHES_PER_FLAPPING_WINDOW = 2;
+    private static final Duration REBALANCING_WINDOW = Duration.ofSeconds(5);
 
     /**
      * The shards that change owners suspiciously often, as when a poison message crashes each owner, and how many times
@@ -44,41 +46,57 @@ record ShardOwners(int shardCount, List<ObservedTerm> currentTerms) {
     List<Integer> shardsOf(String pod) {
         return currentTerms.stream()
                 .filter(term -> term.pod().equals(pod))
-                .map(term -> requireNonNull(term.slot()))
+                .map(ShardOwners::shardOf)
                 .toList();
     }
 
     /**
-     * Returns the flapping shard that has lost its owner most often within {@link #FLAPPING_WINDOW}, or all such shards
-     * in a tie. A shard is flapping if it exceeds {@link #MAX_OWNER_CHANGES_PER_FLAPPING_WINDOW} or
-     * {@link #MAX_OWNER_CRASHES_PER_FLAPPING_WINDOW}.
+     * Returns the shards whose owners have crashed most often within {@link #FLAPPING_WINDOW}, or else those that have
+     * changed their owner most often, if that exceeds the limit. The rebalancing that follows another shard's failure
+     * does not count.
      */
     FlappingShards findFlappingShards(List<ObservedTerm> terms, Instant now) {
-        int[] losses = IntStream.range(0, shardCount)
-                .map(shard -> countOwnerLossesIfFlapping(shard, terms, now.minus(FLAPPING_WINDOW)))
-                .toArray();
-        int ownerLossCount = IntStream.of(losses).max().orElse(0);
-        var shards =
-                IntStream.range(0, shardCount).filter(shard -> ownerLossCount > 0 && losses[shard] == ownerLossCount);
-        return new FlappingShards(shards.boxed().toList(), ownerLossCount);
+        var recent = terms.stream()
+                .filter(term -> shardCount > 0 && term.until() != null)
+                .filter(term -> !endOf(term).isBefore(now.minus(FLAPPING_WINDOW)))
+                .toList();
+        var crashes = mostFrequentShards(recent.stream().filter(term -> term.ended() == TermEndReason.Vanished));
+        if (crashes.ownerLossCount() > MAX_OWNER_CRASHES_PER_FLAPPING_WINDOW) {
+            return crashes;
+        }
+        var changes = mostFrequentShards(recent.stream()
+                .filter(term -> recent.stream().noneMatch(other -> mayHaveDisplaced(other, term))));
+        return changes.ownerLossCount() > MAX_OWNER_CHANGES_PER_FLAPPING_WINDOW
+                ? changes
+                : new FlappingShards(List.of(), 0);
+    }
+
+    private FlappingShards mostFrequentShards(Stream<ObservedTerm> terms) {
+        int[] counts = new int[shardCount];
+        terms.forEach(term -> counts[shardOf(term)]++);
+        int highest = IntStream.of(counts).max().orElse(0);
+        var shards = IntStream.range(0, shardCount).filter(shard -> counts[shard] == highest);
+        return new FlappingShards(shards.boxed().toList(), highest);
     }
 
     /**
-     * Returns how often a shard has lost its owner since the given time, or 0 if it exceeds neither the limit on owner
-     * changes nor the limit on owner crashes.
+     * Whether the end of one term may have ended another by rebalancing. A pod that gets a shard too many hands over its
+     * highest one, so a failing shard displaces only higher ones, and none that its pod had at the same time.
      */
-    private static int countOwnerLossesIfFlapping(int shard, List<ObservedTerm> terms, Instant since) {
-        var losses = terms.stream()
-                .filter(term -> Objects.equals(term.slot(), shard)
-                        && term.until() != null
-                        && !term.until().isBefore(since))
-                .toList();
-        long crashes = losses.stream()
-                .filter(term -> term.ended() == TermLog.TermEndReason.Vanished)
-                .count();
-        return losses.size() > MAX_OWNER_CHANGES_PER_FLAPPING_WINDOW || crashes > MAX_OWNER_CRASHES_PER_FLAPPING_WINDOW
-                ? losses.size()
-                : 0;
+    private static boolean mayHaveDisplaced(ObservedTerm cause, ObservedTerm term) {
+        boolean wereHeldTogether =
+                cause.pod().equals(term.pod()) && term.since().isBefore(endOf(cause));
+        return shardOf(cause) < shardOf(term)
+                && !wereHeldTogether
+                && Duration.between(endOf(cause), endOf(term)).abs().compareTo(REBALANCING_WINDOW) <= 0;
+    }
+
+    private static int shardOf(ObservedTerm term) {
+        return requireNonNull(term.slot());
+    }
+
+    private static Instant endOf(ObservedTerm term) {
+        return requireNonNull(term.until());
     }
 
     /** Describes shard numbers for a message, such as {@code shards 0-3, 7}. */
