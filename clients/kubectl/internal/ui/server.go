@@ -64,11 +64,11 @@ func (s pageServer) ServeHTTP(out http.ResponseWriter, request *http.Request) {
 	switch {
 	case !isLocalHost(request.Host):
 		// Prevent DNS rebinding, in which another site makes its own host name resolve to this computer.
-		writeError(out, http.StatusForbidden, "open the page with the name 127.0.0.1 or localhost")
+		http.Error(out, "open the page with the name 127.0.0.1 or localhost", http.StatusForbidden)
 	case request.Method != http.MethodGet || request.Header.Get("Upgrade") != "":
-		writeError(out, http.StatusForbidden, "the page only reads")
+		http.Error(out, "the page only reads", http.StatusForbidden)
 	case len(sent) < len(s.secretPrefix) || subtle.ConstantTimeCompare([]byte(sent[:len(s.secretPrefix)]), []byte(s.secretPrefix)) != 1:
-		writeError(out, http.StatusNotFound, "open the whole address that kubectl holdfast ui has printed; it is new at each start")
+		http.Error(out, "kubectl holdfast ui has a new address at each start. Open the whole address that it has printed.", http.StatusNotFound)
 	default:
 		s.serve(out, request, sent[len(s.secretPrefix)-1:])
 	}
@@ -84,7 +84,7 @@ func (s pageServer) serve(out http.ResponseWriter, request *http.Request, reques
 	}
 	content, err := pageFiles.ReadFile("page" + requestPath)
 	if err != nil {
-		writeError(out, http.StatusForbidden, "this address serves only the page, and the pictures that it draws")
+		http.Error(out, "this address serves only the page, and the pictures that it draws", http.StatusForbidden)
 		return
 	}
 	if requestPath == "/connection.js" {
@@ -101,7 +101,7 @@ func (s pageServer) serve(out http.ResponseWriter, request *http.Request, reques
 func (s pageServer) streamSnapshots(out http.ResponseWriter, request *http.Request) {
 	ctx, namespace := request.Context(), request.URL.Query().Get("namespace")
 	if namespace != "" && !isNamespace(namespace) {
-		writeError(out, http.StatusBadRequest, "this is no name of a namespace")
+		http.Error(out, "this is no name of a namespace", http.StatusBadRequest)
 		return
 	}
 	out.Header().Set("Content-Type", "application/x-ndjson")
@@ -129,11 +129,4 @@ func (s pageServer) streamSnapshots(out http.ResponseWriter, request *http.Reque
 			survey.SystemClock{}.Sleep(ctx, snapshotDebounceDelay)
 		}
 	}
-}
-
-// writeError responds with a Kubernetes-style Status, whose message the page displays.
-func writeError(out http.ResponseWriter, code int, message string) {
-	out.Header().Set("Content-Type", "application/json")
-	out.WriteHeader(code)
-	json.NewEncoder(out).Encode(map[string]any{"kind": "Status", "code": code, "message": message})
 }

@@ -34,10 +34,9 @@ type lockView struct {
 
 	rules.Assessment
 	// Pods shadows Assessment.Pods.
-	Pods         []podView `json:"pods"`
-	PodsUnknown  bool      `json:"podsUnknown,omitempty"`
-	IsUsedByJobs bool      `json:"forJobs,omitempty"`
-	Preferred    string    `json:"preferred,omitempty"`
+	Pods        []podView `json:"pods"`
+	PodsUnknown bool      `json:"podsUnknown,omitempty"`
+	Preferred   string    `json:"preferred,omitempty"`
 
 	Holders       []cluster.Term      `json:"holders"`
 	HolderUnknown bool                `json:"holderUnknown,omitempty"`
@@ -74,7 +73,6 @@ type multiClusterView struct {
 	LocalCluster                  string        `json:"here"`
 	Clusters                      []clusterView `json:"clusters"`
 	IsStateOfOtherClustersUnknown bool          `json:"blind,omitempty"`
-	PausedElsewhere               bool          `json:"pausedElsewhere,omitempty"`
 	Faults                        []string      `json:"faults,omitempty"`
 	PendingHandOver               *string       `json:"pendingHandOver,omitempty"`
 }
@@ -106,10 +104,13 @@ func newLockView(lockSnapshot rules.LockSnapshot, now time.Time) *lockView {
 	nodeOf := map[string]string{}
 	for _, pod := range lockSnapshot.Pods {
 		nodeOf[pod.Metadata.Name] = pod.Spec.NodeName
-		shown.IsUsedByJobs = shown.IsUsedByJobs || slices.ContainsFunc(pod.Metadata.OwnerReferences, func(owner cluster.OwnerReference) bool { return owner.Kind == "Job" })
 	}
+	hasSuccessor := slices.ContainsFunc(shown.Assessment.Pods, func(pod rules.PodVerdict) bool { return pod.CanTakeOver })
 	for _, verdict := range shown.Assessment.Pods {
 		pod := podView{PodVerdict: verdict, Node: nodeOf[verdict.Pod], HandOver: formatCommandToHandOverToPod(lock, verdict)}
+		if verdict.State == rules.PodHolding && hasSuccessor {
+			pod.HandOver = formatCommandToHandOverFromPod(lock, verdict.Pod)
+		}
 		if verdict.Rank != nil {
 			pod.RankText = rules.FormatRank(lock, *verdict.Rank)
 		}
@@ -130,7 +131,7 @@ func newLockView(lockSnapshot rules.LockSnapshot, now time.Time) *lockView {
 // newMultiClusterView builds the per-cluster part of a lock's view. It omits the faults that the lock's explanation,
 // the parameter why, already mentions.
 func newMultiClusterView(lock cluster.Lock, set *cluster.NodeSet, why string) *multiClusterView {
-	s := &multiClusterView{LocalCluster: lock.Status.Cluster, Clusters: []clusterView{}, IsStateOfOtherClustersUnknown: lock.IsStateOfOtherClustersUnknown(), PausedElsewhere: len(lock.RemoteClustersPausing()) > 0}
+	s := &multiClusterView{LocalCluster: lock.Status.Cluster, Clusters: []clusterView{}, IsStateOfOtherClustersUnknown: lock.IsStateOfOtherClustersUnknown()}
 	for _, each := range lock.Status.Clusters {
 		s.Clusters = append(s.Clusters, clusterView{each, rules.DescribeRoleOfCluster(lock, each), formatCommandToHandOverToCluster(lock, each)})
 	}
@@ -154,6 +155,16 @@ func formatCommandToHandOverToPod(lock cluster.Lock, to rules.PodVerdict) string
 		return ""
 	}
 	return fmt.Sprintf(`kubectl -n %s annotate --overwrite pod %s resign.holdfast.dev/%s="%d %s"`, namespace, holders[0].Pod, name, holders[0].FencingToken, to.Pod)
+}
+
+// formatCommandToHandOverFromPod returns the command that makes one of several holders hand over, or "". Such a lock
+// has the command on its holders, because a standby could replace any of them.
+func formatCommandToHandOverFromPod(lock cluster.Lock, holder string) string {
+	name, namespace := lock.Metadata.Name, lock.Metadata.Namespace
+	if lock.IsSharded() || len(lock.Holders()) < 2 || !isShellSafe(name+namespace+holder) {
+		return ""
+	}
+	return "kubectl holdfast hand-over " + name + " --from " + holder + " -n " + namespace
 }
 
 func formatCommandToHandOverToCluster(lock cluster.Lock, to cluster.ClusterStatus) string {

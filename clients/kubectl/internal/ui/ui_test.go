@@ -32,6 +32,9 @@ type fakeAPIServer struct {
 	targets []string
 	// failureStatuses has a status for each kind and verb that fails, as in "watch pods". With 0, the server does not respond.
 	failureStatuses map[string]int
+	// hangsAfter is the time from the first request after which the server hangs. With 0, it never does.
+	hangsAfter time.Duration
+	began      time.Time
 }
 
 func (r *fakeAPIServer) get(ctx context.Context, target string) (*http.Response, error) {
@@ -42,8 +45,12 @@ func (r *fakeAPIServer) get(ctx context.Context, target string) (*http.Response,
 	}
 	target, _ = url.QueryUnescape(target)
 	r.mutex.Lock()
-	defer r.mutex.Unlock()
-	r.targets = append(r.targets, target)
+	r.targets, r.began = append(r.targets, target), cmp.Or(r.began, time.Now())
+	r.mutex.Unlock()
+	if r.hangs() {
+		<-ctx.Done()
+		return nil, ctx.Err()
+	}
 	respond := func(code int, body string) (*http.Response, error) {
 		return &http.Response{StatusCode: code, Body: io.NopCloser(strings.NewReader(body))}, nil
 	}
@@ -55,9 +62,19 @@ func (r *fakeAPIServer) get(ctx context.Context, target string) (*http.Response,
 		return respond(http.StatusOK, `{"metadata":{"resourceVersion":"7"},"items":[`+r.lists[kind]+`]}`)
 	}
 	body, end := io.Pipe()
-	time.AfterFunc(watchServerTimeout, func() { end.Close() })
+	time.AfterFunc(watchServerTimeout, func() {
+		if !r.hangs() {
+			end.Close()
+		}
+	})
 	context.AfterFunc(ctx, func() { end.CloseWithError(ctx.Err()) })
 	return &http.Response{StatusCode: http.StatusOK, Body: body}, nil
+}
+
+func (r *fakeAPIServer) hangs() bool {
+	r.mutex.Lock()
+	defer r.mutex.Unlock()
+	return r.hangsAfter != 0 && time.Since(r.began) >= r.hangsAfter
 }
 
 // requestPage sends a request to the page server, with ~/ replaced by the secret prefix, and disconnects after a minute.
@@ -109,7 +126,7 @@ var recentLockList = map[string]string{"distributedlocks": `{"metadata":{"namesp
 func TestListsHaveTheServersSelectorsAndEndWithTheirTab(t *testing.T) {
 	api := &fakeAPIServer{lists: recentLockList}
 	api.collectSnapshots(t, "?namespace=exec&labelSelector=&fieldSelector=x&resourceVersion=1")
-	const watch = "&resourceVersion=7&timeoutSeconds=30&watch=true"
+	const watch = "&resourceVersion=7&timeoutSeconds=6&watch=true"
 	want := []string{
 		"/api/v1/namespaces/exec/pods?allowWatchBookmarks=true&labelSelector=holdfast.dev/inject=true" + watch,
 		"/api/v1/namespaces/exec/pods?labelSelector=holdfast.dev/inject=true",
@@ -156,6 +173,20 @@ func TestAPictureSaysWhatIsMissingAndAnOldOneKeepsItsTime(t *testing.T) {
 		last, isOld := all[len(all)-1], strings.Contains(note, "is old")
 		if len(last.Warnings) != 1 || !strings.HasPrefix(last.Warnings[0], note) || last.IsStale != isOld || last.Now.Sub(all[0].Now) < time.Second != isOld {
 			t.Errorf("%v gives %+v", refusals, last)
+		}
+	}
+}
+
+func TestAPictureIsOldWithin15SecondsAfterTheAPIServerBeginsToHang(t *testing.T) {
+	for after := -time.Millisecond; after < 20*time.Second; after += 500 * time.Millisecond {
+		api := &fakeAPIServer{lists: recentLockList, hangsAfter: after}
+		all := api.collectSnapshots(t, "")
+		first := slices.IndexFunc(all, func(each snapshot) bool { return each.IsStale })
+		if first < 0 || slices.ContainsFunc(all[first:], func(each snapshot) bool { return !each.IsStale }) {
+			t.Fatalf("with a hang after %v, the pictures do not stay old", after)
+		}
+		if live := all[first].Now.Sub(api.began) - after; live < 0 || live > 15*time.Second-maxSnapshotInterval {
+			t.Errorf("with a hang after %v, the pictures are live for %v more", after, live)
 		}
 	}
 }

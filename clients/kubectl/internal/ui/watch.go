@@ -22,12 +22,12 @@ import (
 
 const (
 	listTimeout = 30 * time.Second
-	// watchServerTimeout is the time after which the API server should close a watch. A watch that stays open much
-	// longer must have a dead connection, which HTTP/1.1 has no ping to detect.
-	watchServerTimeout = 30 * time.Second
-	// watchClientTimeout is when the client gives up on a watch. With HTTP/2, client-go has already dropped a dead
-	// connection after 45 s.
-	watchClientTimeout = 50 * time.Second
+	// watchServerTimeout is the time after which the API server should close a watch. It is short, because that end is
+	// the only sign of life of a quiet watch. The next watch resumes without a list.
+	watchServerTimeout = 6 * time.Second
+	// watchClientTimeout is when the client gives up on a watch. It limits how long the page says "live" while the API
+	// server hangs, or the connection is dead.
+	watchClientTimeout = 12 * time.Second
 	// minCorrectedClockSkew is the smallest clock difference to the API server that is corrected. Less may be due to
 	// the response's latency, or to the Date header's resolution of one second.
 	minCorrectedClockSkew = 3 * time.Second
@@ -170,7 +170,12 @@ func (w watcher[T]) run(ctx context.Context) {
 
 func (w *watcher[T]) listAndWatch(ctx context.Context) *apiFailure {
 	if w.resourceVersion == "" {
+		// A list may take longer than a watch, but the page must not say "live" meanwhile.
+		overdue := time.AfterFunc(watchClientTimeout, func() {
+			w.update(func() { w.cache.lastFailure = transportFailure(context.DeadlineExceeded) })
+		})
 		items, version, failed := list[T](ctx, w.api, w.target)
+		overdue.Stop()
 		if failed != nil {
 			return failed
 		}

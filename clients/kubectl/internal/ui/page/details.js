@@ -5,8 +5,8 @@
 /** @import { View } from "./row.js" */
 import { connection } from "./connection.js";
 import { h } from "./dom.js";
-import { classifyGapBefore, endedInFailure, MIN_GAP_SECONDS } from "./lanes.js";
-import { isMutex, parseTime } from "./picture.js";
+import { classifyGapAfter, endedInFailure, MIN_GAP_SECONDS } from "./lanes.js";
+import { isMutex, parseTime, slotOf } from "./picture.js";
 import { renderShardMap } from "./shard-map.js";
 import { formatShards, groupShardMoves } from "./shards.js";
 import { appendDetail, formatCount, formatDuration, formatTimestamp } from "./words.js";
@@ -203,11 +203,13 @@ const formatEndReason = (term) =>
 function renderGapCell(lock, term) {
   if (term.gapSeconds === undefined) return h("td", {});
   if (term.gapSeconds < MIN_GAP_SECONDS) return h("td", { class: "soft" }, `gap under ${MIN_GAP_SECONDS} s`);
-  const vacancy = classifyGapBefore(lock, term);
+  // The term may be a copy, if it stands for several shards, so its token finds it.
+  const turns = lock.turns.filter((each) => slotOf(each) === slotOf(term));
+  const kind = classifyGapAfter(turns[turns.findIndex((each) => each.fencingToken === term.fencingToken) - 1]);
   return h(
     "td",
-    { class: vacancy === "gap" ? "bad" : "soft" },
-    `${vacancy === "gap" ? "nobody" : vacancy} for ${formatDuration(term.gapSeconds * 1000)}`,
+    { class: kind === "gap" ? "bad" : "soft" },
+    `${kind === "paused" ? "paused" : "nobody"} for ${formatDuration(term.gapSeconds * 1000)}`,
   );
 }
 

@@ -5,9 +5,9 @@
 import { parseTime } from "./picture.js";
 
 /** The stream is reopened after this long without data. The server normally sends a line each second. */
-const STREAM_IDLE_TIMEOUT_MILLIS = 30_000;
+const STREAM_IDLE_TIMEOUT_MILLIS = 10_000;
 const NO_RESPONSE_MESSAGE =
-  "This picture is old: the command that serves the page does not answer. If it has ended, start it again.";
+  "This picture is old: the command that serves the page does not answer. If it has ended, start it again, and open the address that it prints.";
 
 export class SnapshotStream {
   /** The locks by namespace/name. Undefined until a snapshot has included them. @type {Map<string, Lock> | undefined} */
@@ -32,18 +32,19 @@ export class SnapshotStream {
     this.#onChange = onChange;
   }
 
-  /** Reads the stream until `stop` is called, and reconnects with exponential backoff after each failure. */
+  /** Reads the stream until `stop` is called, and reconnects with exponential backoff after each failure but a refusal. */
   async start() {
     this.stop();
     this.#abortController = new AbortController();
     const { signal } = this.#abortController;
     for (let retryDelay = 250; !signal.aborted; retryDelay = Math.min(2 * retryDelay, 15_000)) {
       const began = Date.now();
-      const note = await this.#readStream(signal).catch(() => NO_RESPONSE_MESSAGE);
+      const refusal = await this.#readStream(signal).catch(() => undefined);
       if (signal.aborted) return;
       this.isStale = true;
-      this.notes = [note];
+      this.notes = [refusal ? `This picture is old: ${refusal}` : NO_RESPONSE_MESSAGE];
       this.#onChange();
+      if (refusal) return;
       // Reset the backoff after an attempt that lasted for a while.
       if (Date.now() - began > 5000) retryDelay = 250;
       await new Promise((resume) => setTimeout(resume, retryDelay));
@@ -55,7 +56,7 @@ export class SnapshotStream {
     this.#abortController.abort();
   }
 
-  /** Reads snapshots until the stream ends, and returns a message that says why it did. @param {AbortSignal} signal */
+  /** Reads snapshots until the stream ends, or returns the server's reason to refuse it. @param {AbortSignal} signal */
   async #readStream(signal) {
     const attempt = new AbortController();
     const startIdleTimer = () => setTimeout(() => attempt.abort(), STREAM_IDLE_TIMEOUT_MILLIS);
@@ -66,13 +67,13 @@ export class SnapshotStream {
         // Bypass the browser's cache, which would make a second window wait for the first one's stream to end.
         cache: "no-store",
       });
-      if (!response.ok) return `This picture is old, and the page tries again: ${(await response.json()).message}`;
+      if (!response.ok) return (await response.text()).trim();
       for await (const line of readLines(response)) {
         clearTimeout(timer);
         timer = startIdleTimer();
         this.#applySnapshot(JSON.parse(line));
       }
-      return NO_RESPONSE_MESSAGE;
+      return undefined;
     } finally {
       clearTimeout(timer);
       attempt.abort();

@@ -1,10 +1,10 @@
-// Splits the history of each slot of a lock into timeline segments, and decides which periods without a holder were a fault.
+// Splits the history of each slot of a lock into timeline segments.
 
 /** @import { Lock, Term } from "./picture.js" */
-import { isActivePod, parseTime, slotOf } from "./picture.js";
+import { parseTime, slotOf } from "./picture.js";
 
 /**
- * @typedef {"gap" | "paused" | "unused"} GapKind
+ * @typedef {"gap" | "paused" | "vacant"} GapKind
  * @typedef {{kind: "held" | GapKind, from: number, until: number, term?: Term, shards?: number[]}} Segment
  */
 
@@ -15,19 +15,13 @@ export const MIN_GAP_SECONDS = 2;
 export const endedInFailure = ({ ended = "" }) => ["Vanished", "LostQuorum", "Unhealthy"].includes(ended);
 
 /**
- * Classifies the period without a holder that precedes a term. It is "paused" if the lock was paused, "unused" if no
- * pod wanted the lock, and otherwise a "gap", which is a fault. Nothing records whether pods wanted the lock at that
- * time, so this guesses from the lock's current pods.
- * @param {Lock} lock @param {Term} term @returns {GapKind}
+ * Classifies a period without a holder by how the term before it ended: "gap" after a failure, "paused" after a pause,
+ * and otherwise "vacant". Nothing records whether any pod wanted the lock, and the current pods say nothing about the past.
+ * @param {Term | undefined} before @returns {GapKind}
  */
-export function classifyGapBefore({ pods, podsUnknown, forJobs, turns }, term) {
-  if (term.afterPause) return "paused";
-  // Find the term in the history by slot and fencing token, not by object identity. The caller may pass a copy: a Move,
-  // which groups the terms of several shards, copies the first of them.
-  const index = turns.findIndex((each) => slotOf(each) === slotOf(term) && each.fencingToken === term.fencingToken);
-  const before = turns.slice(0, index).findLast((each) => slotOf(each) === slotOf(term));
-  const hasNoPods = !podsUnknown && !pods.some(isActivePod);
-  return (hasNoPods || forJobs) && !(before && endedInFailure(before)) ? "unused" : "gap";
+export function classifyGapAfter(before) {
+  if (before?.ended === "Suspended") return "paused";
+  return before && endedInFailure(before) ? "gap" : "vacant";
 }
 
 /**
@@ -41,11 +35,11 @@ export function lanesBySlot(lock, now) {
   return (slots.length > 0 ? slots : [0]).map((slot) => {
     const turns = lock.turns.filter((term) => slotOf(term) === slot);
     /** @type {Segment[]} */
-    const lane = [];
-    for (const term of turns) {
+    const lane = leadingGapSegments(lock);
+    for (const [i, term] of turns.entries()) {
       const from = parseTime(term.since);
       const gap = term.gapSeconds ?? 0;
-      if (gap >= MIN_GAP_SECONDS) lane.push({ kind: classifyGapBefore(lock, term), from: from - gap * 1000, until: from });
+      if (gap >= MIN_GAP_SECONDS) lane.push({ kind: classifyGapAfter(turns[i - 1]), from: from - gap * 1000, until: from });
       lane.push({ kind: "held", from, until: term.until ? parseTime(term.until) : now, term });
     }
     const last = turns.at(-1);
@@ -70,20 +64,24 @@ export function lanesByCluster(lock, now) {
     .map((cluster) => ({ cluster, segments: all.flat().filter(({ term }) => !term || term.cluster === cluster) }));
 }
 
+/**
+ * Returns the period before the lock's first term, unless the history has dropped terms, or another cluster may have
+ * held the lock earlier.
+ * @param {Lock} lock @returns {Segment[]}
+ */
+function leadingGapSegments({ created, turns, transitions, sharing }) {
+  const [from, until] = [parseTime(created), parseTime(turns[0]?.since)];
+  const isKnown = transitions === turns.length && !sharing;
+  return isKnown && until - from >= MIN_GAP_SECONDS * 1000 ? [{ kind: "vacant", from, until }] : [];
+}
+
 /** @param {Lock} lock @param {Term | undefined} last @param {number} now @returns {Segment[]} */
 function trailingGapSegments(lock, last, now) {
+  if (lock.sharing?.blind || lock.holderUnknown) return [];
   const from = parseTime(last?.until ?? lock.freeSince ?? lock.created);
-  const isWanted = lock.group === "needs-you" || lock.standby > 0 || (lock.shards && lock.holders.length > 0);
-  if (lock.sharing?.blind) return [];
-  // Nothing records when another cluster began its pause, so show the whole period as paused.
-  if (lock.sharing?.pausedElsewhere) return [{ kind: "paused", from, until: now }];
-  if (last?.ended === "Suspended") {
-    // A pause ended the last term. Nothing records when the lock was resumed, so show the whole period as paused. If
-    // the lock is resumed and should have a holder, add a gap (a fault) of zero length at the current time.
-    /** @type {Segment} */
-    const paused = { kind: "paused", from, until: now };
-    return isWanted && !lock.suspend ? [paused, { kind: "gap", from: now, until: now }] : [paused];
-  }
-  if (lock.pausedSince) return [{ kind: "paused", from: Math.max(from, parseTime(lock.pausedSince)), until: now }];
-  return [{ kind: isWanted ? "gap" : "unused", from, until: now }];
+  const kind = classifyGapAfter(last);
+  if (!lock.pausedSince || kind === "paused") return [{ kind, from, until: now }];
+  /** @type {Segment} */
+  const pause = { kind: "paused", from: Math.max(from, parseTime(lock.pausedSince)), until: now };
+  return pause.from > from ? [{ kind, from, until: pause.from }, pause] : [pause];
 }

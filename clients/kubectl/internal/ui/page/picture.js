@@ -28,14 +28,13 @@
  * @property {number} standby how many pods can take over, in all clusters
  * @property {Verdict[]} pods sorted by state, then by name
  * @property {boolean} [podsUnknown] whether the pods could not be read
- * @property {boolean} [forJobs] whether a pod belongs to a Job
  * @property {string} [preferred] the text of the Preferred condition, if the lock has spec.prefer
  * @property {Term[]} holders the current terms in all clusters
  * @property {boolean} [holderUnknown] whether a pod may hold it although `holders` is empty
  * @property {string} [freeSince] since when the lock has had no holder
  * @property {string} [pausedSince] absent until the operator has confirmed the pause
  * @property {Term[]} turns the recent terms, oldest first
- * @property {number} transitions
+ * @property {number} transitions how many terms have begun in this cluster
  * @property {{of: number, withoutOwner: number[], restless: number[]}} [shards] only in mode Shards
  * @property {{nodeSet?: string, votes?: string, quorum?: number, nodes?: {name: string, state: string, reason?: string}[]}} redis
  * @property {Sharing} [sharing] absent unless several clusters share the lock
@@ -54,7 +53,7 @@
  * @property {boolean} [needsPerson]
  * @property {string} [node]
  * @property {string} [rankText]
- * @property {string} [handOver] the command that hands the lock over to this pod
+ * @property {string} [handOver] the command that hands the lock over to this pod, or away from it if it is a holder
  */
 
 /**
@@ -68,7 +67,6 @@
  * @property {string} [ended] why the term ended, such as HandedOver. Newer operators may write other values
  * @property {string} [message]
  * @property {number} [gapSeconds] how long the slot had no holder before this term; absent if that is not known
- * @property {boolean} [afterPause] whether that gap was intended, because the lock was paused
  */
 
 /**
@@ -76,7 +74,6 @@
  * @property {string} here the name of this cluster
  * @property {{name: string, candidates: number, role: string, handOver?: string}[]} clusters empty without a Redis quorum
  * @property {boolean} [blind] whether the other clusters' state is unknown, so that one may hold or pause the lock
- * @property {boolean} [pausedElsewhere]
  * @property {string[]} [faults]
  * @property {string} [pendingHandOver] why a hand-over to a cluster has not happened
  */
@@ -95,6 +92,3 @@ export const isMutex = (lock) => lock.mode === "Mutex";
 
 /** @param {Term} term */
 export const slotOf = (term) => term.slot ?? 0;
-
-/** @param {Verdict} verdict */
-export const isActivePod = ({ state }) => state !== "off" && state !== "ended";

@@ -4,7 +4,7 @@
 /** @import { Lock } from "./picture.js" */
 import { POD_STATE_SYMBOLS, renderDetails } from "./details.js";
 import { h } from "./dom.js";
-import { isActivePod, isMutex, lockKey, parseTime } from "./picture.js";
+import { isMutex, lockKey, parseTime } from "./picture.js";
 import { renderTimeline } from "./timeline.js";
 import { formatCount, formatDuration } from "./words.js";
 
@@ -43,11 +43,11 @@ export function renderLockRow(lock, view) {
       h("span", { class: "mark", role: "img", "aria-label": spoken }, mark),
       h(
         "span",
-        { class: "name", title: key },
-        view.withNamespace && h("span", { class: "soft" }, `${lock.namespace}/`),
+        { class: "name" },
+        view.withNamespace && h("span", { class: "soft" }, `${lock.namespace}/`, h("wbr", {})),
         h("b", {}, lock.name),
       ),
-      h("span", { class: lock.holders.length > 0 ? "by" : `by ${tone}`, title: by }, by),
+      h("span", { class: lock.holders.length > 0 ? "by" : `by ${tone}` }, by),
       renderPodSymbols(lock),
       h("span", { class: "for soft" }, formatTimeSinceChange(lock, view.now)),
       isMutex(lock)
@@ -81,7 +81,7 @@ function formatTimeSinceChange(lock, now) {
 
 /** @param {Lock} lock */
 function renderPodSymbols(lock) {
-  const living = lock.pods.filter(isActivePod);
+  const living = lock.pods.filter(({ state }) => state !== "off" && state !== "ended");
   const states = [...new Set(living.map(({ state }) => state))];
   const spoken = states.map((state) => `${living.filter((pod) => pod.state === state).length} ${state}`).join(", ") || "no pods";
   return h(

@@ -10,6 +10,7 @@ import { formatShards } from "./shards.js";
 import { formatCount, formatDuration, formatTimestamp } from "./words.js";
 
 const POD_COLOR_COUNT = 4;
+const GAP_CAUSES = { gap: ", after a failure", paused: ", after a pause began", vacant: "" };
 
 /** @param {Lock} lock @param {TimeScale} scale @param {number} now */
 export function renderTimeline(lock, scale, now) {
@@ -18,7 +19,7 @@ export function renderTimeline(lock, scale, now) {
   const all = lock.shards ? [{ cluster: undefined, segments: mergeShardLanes(lock, now) }] : lanesByCluster(lock, now);
   const shown = all.map(({ cluster, segments }) => ({
     cluster,
-    segments: segments.filter(({ kind, until }) => kind !== "unused" && now - until < scale.millis),
+    segments: segments.filter(({ until }) => now - until < scale.millis),
   }));
   const pods = [...new Set(lock.turns.map((term) => term.pod))];
 
@@ -34,13 +35,13 @@ export function renderTimeline(lock, scale, now) {
       ? shortPodName(term.cluster === lock.sharing?.here ? term.pod : term.pod.replace(/\.[^.]*$/, ""))
       : kind === "held"
         ? shards.length > 0 && `${shards.length} acquired`
-        : kind === "paused" && "paused";
+        : kind === "paused" && (until < now || lock.suspend ? "paused" : "since a pause");
     return h("i", { class: kind, style, title: segmentTooltip(segment) }, label && h("span", {}, label));
   };
 
   /** @param {Segment["kind"]} kind */
   const countSegments = (kind) => new Set(shown.flatMap(({ segments }) => segments.filter((each) => each.kind === kind))).size;
-  const spoken = `last ${scale.name}: ${formatCount(countSegments("held"), lock.shards ? "change" : "turn")}, ${formatCount(countSegments("gap"), "gap")}`;
+  const spoken = `last ${scale.name}: ${formatCount(countSegments("held"), lock.shards ? "change" : "turn")}, ${formatCount(countSegments("gap") + countSegments("vacant"), "gap")}`;
   return h(
     "span",
     { class: "lanes", role: "img", "aria-label": spoken },
@@ -64,9 +65,11 @@ const shortPodName = (pod) => /[^-]+(-\d{1,3})?$/.exec(pod)?.[0] ?? pod;
 
 /** @param {Segment} segment */
 function segmentTooltip({ kind, from, until, term, shards }) {
-  if (shards && kind === "gap")
-    return `no owner for ${formatShards(shards)}, within ${formatDuration(until - from)} from ${formatTimestamp(from)}`;
-  if (shards) return `${shards.length > 0 ? `${formatShards(shards)} acquired` : "held"}, from ${formatTimestamp(from)}`;
-  if (term && !term.until) return `${term.pod} since ${formatTimestamp(from)}`;
-  return `${term?.pod ?? (kind === "paused" ? "paused" : "nobody")} for ${formatDuration(until - from)}, from ${formatTimestamp(from)}`;
+  const [duration, start] = [formatDuration(until - from), formatTimestamp(from)];
+  if (kind !== "held") {
+    const lack = shards ? `no owner for ${formatShards(shards)}, within` : "nobody for";
+    return `${lack} ${duration} from ${start}${GAP_CAUSES[kind]}`;
+  }
+  if (shards) return `${shards.length > 0 ? `${formatShards(shards)} acquired; ` : ""}held from ${start}`;
+  return term?.until ? `${term.pod} for ${duration} from ${start}` : `${term?.pod} since ${start}`;
 }

@@ -15,6 +15,8 @@ export class FakeApi {
   allows = () => true;
   /** By how many milliseconds the server's clock is ahead. */
   skew = 0;
+  /** Whether the server sends nothing, and keeps its connections open. */
+  hangs = false;
   version = 0;
   url = "";
 
@@ -57,7 +59,7 @@ export class FakeApi {
     if (type === "DELETED") this.#objects.delete(object.metadata.uid);
     else this.#objects.set(object.metadata.uid, object);
     this.#changes.push({ type, object });
-    for (const watch of this.watches) send(watch, { type, object });
+    if (!this.hangs) for (const watch of this.watches) send(watch, { type, object });
   }
 
   /** @param {IncomingMessage} request @param {ServerResponse} response */
@@ -67,6 +69,7 @@ export class FakeApi {
     const isWatch = searchParams.has("watch");
     const version = Number(searchParams.get("resourceVersion"));
     this.requests.push(isWatch ? `watch ${kind} ${version}` : `list ${kind}`);
+    if (this.hangs) return;
     const isAllowed = this.allows(kind, namespace);
     response.writeHead(isAllowed ? 200 : 403, {
       "Content-Type": "application/json",
@@ -78,6 +81,8 @@ export class FakeApi {
     } else if (isWatch) {
       response.flushHeaders();
       this.watches.add(watch);
+      const end = () => !this.hangs && this.watches.delete(watch) && response.end();
+      setTimeout(end, 1000 * Number(searchParams.get("timeoutSeconds"))).unref();
       response.on("close", () => this.watches.delete(watch));
       for (const change of this.#changes.slice(version)) send(watch, change);
     } else {

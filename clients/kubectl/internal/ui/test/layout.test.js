@@ -102,24 +102,19 @@ test("the one lane of shards shows each gap of each shard, and no other", async 
 const kinds = async (objects) =>
   lanesBySlot((await served(objects))["a/b"], NOW).map((lane) => lane.map(({ kind }) => kind).join(" "));
 
-test("the time between the runs of a Job is no fault, unless a holder vanished", async () => {
-  const objects = lockWithPods("a/b", {
-    turns: [
-      ["x", 50, 45, "Released"],
-      ["y", 30, 25, "Vanished"],
-      ["z", 5],
-    ],
-  });
-  assert.deepEqual(await kinds(objects), ["held gap held gap held"]);
-  objects[3].metadata.ownerReferences = [{ kind: "Job" }];
-  assert.deepEqual(await kinds(objects), ["held unused held gap held"]);
+test("a time without a holder is shown by how the last term ended, whatever the pods do now", async () => {
+  for (const pods of [[], ["x"]]) {
+    /** @param {import("./made-up.js").Scenario} story */
+    const lanes = (story) => kinds(lockWithPods("a/b", { pods, ...story }));
+    assert.deepEqual(await lanes({}), ["vacant"]);
+    assert.deepEqual(await lanes({ turns: [["x", 50, 45, "PodDeleted"]] }), ["held vacant"]);
+    assert.deepEqual(await lanes({ turns: [["x", 50, 45, "LostQuorum"]] }), ["held gap"]);
+    assert.deepEqual(await lanes({ turns: [["x", 50, 45, "Suspended"]] }), ["held paused"]);
+    assert.deepEqual(await lanes({ ...pausedFor(5), turns: [["x", 50, 45, "Vanished"]] }), ["held gap paused"]);
+  }
 });
 
-test("a lock is vacant until now in the way that its state says", async () => {
-  assert.deepEqual(await kinds(lockWithPods("a/b")), ["unused"]);
-  assert.deepEqual(await kinds(lockWithPods("a/b", { pods: ["x"] })), ["gap"]);
-  assert.deepEqual(await kinds(lockWithPods("a/b", { ...pausedFor(5), turns: [["x", 50, 45, "Released"]] })), ["held paused"]);
-  assert.deepEqual(await kinds(lockWithPods("a/b", { turns: [["x", 50, 45, "Suspended"]] })), ["held paused gap"]);
+test("a slot that no longer exists is not vacant", async () => {
   assert.deepEqual(
     await kinds(
       lockWithPods("a/b", {
@@ -142,7 +137,7 @@ test("a time in which another cluster may have held the lock is no gap", async (
     ],
     pods: ["x"],
   });
-  assert.deepEqual(await kinds(objects), ["held held held gap"]);
+  assert.deepEqual(await kinds(objects), ["held held held vacant"]);
   objects[0].status.clusters = undefined;
   assert.deepEqual(await kinds(objects), ["held held held"]);
 });

@@ -10,6 +10,7 @@
  * @property {string[]} [pods] by default, those of the turns
  * @property {Json} [spec]
  * @property {Json[]} [conditions] replace the usual ones of their types
+ * @property {boolean} [isComplete] whether the first of the turns is the first that the lock has had
  * @property {Json} [report] what the pods say that do not hold the lock
  */
 
@@ -29,7 +30,10 @@ function object(kind, key, more) {
 }
 
 /** Returns a lock, and then its pods. @param {string} key @param {Scenario} story @returns {Json[]} */
-export function lockWithPods(key, { turns = [], pods = turns.map(([pod]) => pod), spec, conditions = [], report } = {}) {
+export function lockWithPods(
+  key,
+  { turns = [], pods = turns.map(([pod]) => pod), spec, conditions = [], report, isComplete } = {},
+) {
   const history = turns.map(([pod, from, until, ended, more], i) => ({
     pod,
     fencingToken: FIRST_TOKEN + i * 731_904_113,
@@ -45,7 +49,7 @@ export function lockWithPods(key, { turns = [], pods = turns.map(([pod]) => pod)
     status: {
       history,
       holders,
-      transitions: history.length,
+      transitions: history.length + (isComplete ? 0 : 1),
       conditions: [
         ...conditions,
         { type: "Ready", status: "True", reason: "Ready", message: "3 of 3 Redis nodes vote" },
@@ -165,7 +169,7 @@ export const threeLocks = () => [
     ...UNHEALTHY,
     turns: [
       ["mailer-595c5465b9-drljf", 200, 31, "Released"],
-      ["mailer-595c5465b9-x2m8q", 31, 9, "Released"],
+      ["mailer-595c5465b9-x2m8q", 31, 9, "Unhealthy"],
     ],
   }),
   ...lockWithPods("shop/ledger", {

@@ -1,6 +1,7 @@
 // The page in Chromium, served by the plugin, which reads a fake API server.
 
 /** @import { Json, Screen, Tab } from "./browser.js" */
+/** @import { ShortTerm } from "./made-up.js" */
 import assert from "node:assert/strict";
 import { after, afterEach, before, beforeEach, test } from "node:test";
 import { Browser, eventually } from "./browser.js";
@@ -9,6 +10,7 @@ import {
   FIRST_TOKEN,
   lockWithPods,
   manyLocks,
+  minutesAgo,
   nodeSet,
   operatorLease,
   pausedFor,
@@ -52,6 +54,11 @@ async function open(objects, choices = "", screen = undefined) {
 /** @param {string} pod */
 const heldBy = (pod) => lockWithPods("shop/pay", { turns: [[pod, 10]], pods: ["a", "b"] });
 const stretches = () => tab.each(".lane i", "it.className");
+const tooltips = () => tab.each(".lane i", "it.title");
+
+/** Returns one term for each of the shards from 0. @param {number} count @param {(shard: number) => ShortTerm} term */
+const ofShards = (count, term) =>
+  Array.from({ length: count }, (_, slot) => /** @type {ShortTerm} */ (Object.assign(term(slot), { 4: { slot } })));
 
 test("locks that need a person come first, and each pod says why", async () => {
   await open(threeLocks());
@@ -91,7 +98,7 @@ test("a lock that another cluster holds is fine, has a lane for each cluster, an
 
   await tab.shows(".idle .by", ["nobody"]);
   await tab.shows(".clusters td:nth-child(3)", ["pauses it", "paused"]);
-  assert.deepEqual(await stretches(), ["paused", "held", "paused"]);
+  assert.deepEqual(await stretches(), ["vacant", "held", "vacant"]);
 });
 
 test("a new holder shows without a reload, after a red gap of the right size", async () => {
@@ -139,6 +146,103 @@ test("a pause is not red, now or later", async () => {
   assert.deepEqual(await tab.each("main .bad"), []);
 });
 
+test("a pause of shards is a pause, now and later", async () => {
+  const spec = { mode: "Shards", shards: 8 };
+  const before = ofShards(8, () => ["a", 45, 20, "Suspended"]);
+  await open(lockWithPods("shop/pay", { ...pausedFor(20), spec: { ...spec, suspend: true }, turns: before }));
+  await tab.shows(".lane i", ["8 acquired", "paused"]);
+
+  api.put(lockWithPods("shop/pay", { spec, turns: before }));
+  await tab.shows(".lane i", ["8 acquired", "since a pause"]);
+
+  api.put(lockWithPods("shop/pay", { spec, turns: [...before, ...ofShards(8, () => ["a", 5])] }));
+  await eventually(stretches, ["held", "paused", "held"]);
+  await tab.shows(".turns td:nth-child(5)", ["paused for 15 min", ""]);
+  assert.deepEqual(await tab.each("main .bad"), []);
+});
+
+test("the past stays as it was when a workload scales to zero and up again", async () => {
+  /** @param {ShortTerm[]} turns @param {string[]} pods */
+  const story = (turns, pods) => {
+    const objects = lockWithPods("shop/pay", { turns, pods, isComplete: true });
+    objects[0].metadata.creationTimestamp = minutesAgo(55);
+    return objects;
+  };
+  /** @type {ShortTerm[]} */
+  const past = [
+    ["a", 50, 45, "Vanished"],
+    ["b", 40, 35, "Released"],
+  ];
+  await open(story([], ["c"]));
+  await eventually(stretches, ["vacant"]);
+
+  const running = story([...past, ["c", 30]], ["c"]);
+  api.put(running);
+  const kinds = ["vacant", "held", "gap", "held", "vacant", "held"];
+  await eventually(stretches, kinds);
+  const shown = (await tooltips()).slice(0, 5);
+
+  api.delete(running[1]);
+  api.put(story([...past, ["c", 30, 20, "PodDeleted"]], []));
+  await tab.shows(".why", ["no pod uses it now"]);
+  assert.deepEqual(await stretches(), [...kinds, "vacant"]);
+  assert.deepEqual((await tooltips()).slice(0, 5), shown);
+
+  api.put(story([...past, ["c", 30, 20, "PodDeleted"], ["d", 5]], ["d"]));
+  await eventually(stretches, [...kinds, "vacant", "held"]);
+  assert.deepEqual((await tooltips()).slice(0, 5), shown);
+});
+
+test("the failing shard is marked, and not the one that moves to rebalance", async () => {
+  const rounds = [0, 1, 2, 3, 4, 5].flatMap((round) => {
+    const [from, until] = [7 - round, 6 - round];
+    return /** @type {ShortTerm[]} */ ([
+      ["a", from, until + 1 / 60, "Released", { slot: 1 }],
+      ["b", from, until + 1 / 60, "Released", { slot: 3 }],
+      ["a", until + 1 / 60, until, "Released", { slot: 3 }],
+    ]);
+  });
+  const turns = [...rounds, ...ofShards(4, (shard) => [shard < 2 ? "a" : "b", 1])];
+  await open(lockWithPods("shop/pay", { spec: { mode: "Shards", shards: 4 }, turns }));
+
+  await tab.shows(".restless", ["1↻"]);
+  await tab.shows(".why", /^shard 1 has lost an owner 6 times/);
+});
+
+test("the tooltip names all shards of a take-over, although they arrive one after another", async () => {
+  const spec = { mode: "Shards", shards: 21 };
+  /** @param {number} shard */
+  const arrival = (shard) => 19 - Math.floor(shard / 3) / 60;
+  const after = ofShards(21, (shard) => ["b", arrival(shard)]);
+  await open([
+    ...lockWithPods("shop/crash", { spec, turns: [...ofShards(21, () => ["a", 50, 20, "Vanished"]), ...after] }),
+    ...lockWithPods("shop/move", { spec, turns: [...ofShards(21, (shard) => ["a", 50, arrival(shard), "Released"]), ...after] }),
+  ]);
+
+  await eventually(stretches, ["held", "gap", "held", "held", "held"]);
+  for (const tooltip of await tooltips()) assert.match(tooltip, /shards 0-20\b/);
+});
+
+test("each of several holders has a hand-over command, if a pod can take over", async () => {
+  const story = { spec: { holders: 2 }, turns: ofShards(2, (slot) => ["ab"[slot], 9]) };
+  await open(lockWithPods("shop/pay", story));
+  await tab.shows(".pods-of-lock td:last-child", ["", ""]);
+
+  api.put(lockWithPods("shop/pay", { ...story, pods: ["a", "b", "c"] }));
+
+  await eventually(
+    () => tab.each("td button", "it.title"),
+    ["kubectl holdfast hand-over pay --from a -n shop", "kubectl holdfast hand-over pay --from b -n shop"],
+  );
+});
+
+test("long names are not cut", async () => {
+  const names = ["eu", "us"].map((end) => `${"billing-reconciliation-".repeat(2)}${end}`);
+  await open(names.flatMap((name) => lockWithPods(`customer-accounts/${name}`, { turns: [[`${name}-5d9f8-x7k2p`, 5]] })));
+
+  await eventually(() => tab.each(".name, .by", "it.scrollWidth <= it.clientWidth"), [true, true, true, true]);
+});
+
 test("each slot has a lane, and a Mutex lock has none", async () => {
   await open([
     ...lockWithPods("shop/orders", { spec: { mode: "Mutex" }, pods: ["c"] }),
@@ -164,7 +268,7 @@ test("64 shards have one lane and a map, which marks those without an owner by s
   await tab.shows(".unowned li", ["40", "41"]);
   assert.deepEqual(await tab.each(".shards li:first-child", "getComputedStyle(it).borderStyle"), ["dashed", "solid", "solid"]);
   assert.equal((await tab.each(".lane")).length, 1);
-  assert.deepEqual(await stretches(), ["held", "gap", "held", "gap"]);
+  assert.deepEqual(await stretches(), ["held", "gap", "held", "vacant"]);
   await tab.shows(".turns td:last-child", ["shards 0-31", "shards 40-41", "shards 32-39, 42-63", "shards 0-31"]);
   await tab.shows("section button", ["Copy command"]);
 });
@@ -209,7 +313,7 @@ test("300 locks show, follow a change, and can be narrowed down", async () => {
   await open(objects, "#last=day");
   await tab.shows("#groups button", ["3 need you", "297 fine", "0 idle"]);
   assert.equal((await tab.each("summary", "1")).length, 300);
-  assert.equal(api.watches.size, 2);
+  await eventually(() => api.watches.size, 2);
 
   api.put(
     lockWithPods("travel/scheduler-us", { conditions: [{ type: "Ready", status: "False", message: "1 of 3 Redis nodes vote" }] }),
@@ -279,7 +383,31 @@ test("the page says when its picture is old, and uses the server's clock", async
   await plugin.stop();
 
   await tab.shows(".old #live", ["not live"]);
-  await tab.shows("#notes", /does not answer. If it has ended, start it again/);
+  await tab.shows("#notes", /does not answer. If it has ended, start it again, and open the address that it prints/);
+});
+
+test("the page is not live while the API server hangs, and catches up afterwards", async () => {
+  await open(heldBy("a"));
+  await eventually(() => api.watches.size, 2);
+
+  api.hangs = true;
+  api.put(heldBy("b"));
+  await tab.shows("#live, .by", ["not live", "a"]);
+
+  api.hangs = false;
+  await tab.shows("#live, .by", ["live", "b"]);
+});
+
+test("after a restart of the plugin, the page says to open the new address, also after a reload", async () => {
+  await open(heldBy("a"));
+
+  await plugin.stop();
+  plugin = await new Plugin().start(api, new URL(plugin.url).port);
+
+  const advice = "kubectl holdfast ui has a new address at each start. Open the whole address that it has printed.";
+  await tab.shows("#live, #notes", ["not live", `This picture is old: ${advice}`]);
+  await tab.call("Page.reload");
+  await eventually(() => tab.each("body", "it.textContent.trim()").catch(() => []), [advice]);
 });
 
 test("a hidden tab has no watches, and catches up when it shows again", async () => {

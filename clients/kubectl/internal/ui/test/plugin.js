@@ -19,7 +19,7 @@ export class Plugin {
   #process;
 
   /** Its kubeconfig knows only the fake API server, as the context "fake". @param {FakeApi} api */
-  async start(api) {
+  async start(api, port = "0") {
     const folder = await mkdtemp(join(tmpdir(), "holdfast-kubeconfig-"));
     try {
       const config = {
@@ -28,7 +28,7 @@ export class Plugin {
         clusters: [{ name: "fake", cluster: { server: api.url } }],
       };
       await writeFile(join(folder, "config"), JSON.stringify(config));
-      const started = spawn(PROGRAM, ["ui", "-A", "--no-browser"], {
+      const started = spawn(PROGRAM, ["ui", "-A", "--no-browser", "--port", port], {
         env: { KUBECONFIG: join(folder, "config"), HOME: folder },
         stdio: ["ignore", "pipe", "inherit"],
       });

@@ -137,11 +137,11 @@ final class LockDiagnosis {
         if (!pod.isRunning()) {
             return newPodVerdict(pod, CANNOT, "its sidecar has not started");
         }
-        if (spec.mode() == Mode.Mutex) {
-            return newPodVerdict(pod, READY, "acquires keys on demand");
-        }
         if (response == null) {
             return newPodVerdict(pod, CANNOT, "its sidecar does not answer");
+        }
+        if (spec.mode() == Mode.Mutex) {
+            return newPodVerdict(pod, READY, "acquires keys on demand");
         }
         if (response.fencingToken() == null) {
             return diagnoseNonHolder(pod, response);

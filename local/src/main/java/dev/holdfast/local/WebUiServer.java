@@ -14,6 +14,7 @@ import com.sun.net.httpserver.HttpServer;
 import java.io.IOException;
 import java.net.BindException;
 import java.net.InetSocketAddress;
+import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
@@ -133,12 +134,8 @@ final class WebUiServer implements AutoCloseable {
         sendError(exchange, HTTP_NOT_FOUND, "this port serves only the page; open " + url());
     }
 
-    private void sendError(HttpExchange exchange, int code, String message) throws IOException {
-        send(
-                exchange,
-                code,
-                "application/json",
-                jsonMapper.writeValueAsBytes(Map.of("code", code, "message", message)));
+    private static void sendError(HttpExchange exchange, int code, String message) throws IOException {
+        send(exchange, code, "text/plain; charset=utf-8", message.getBytes(StandardCharsets.UTF_8));
     }
 
     private static void send(HttpExchange exchange, int code, String type, byte[] body) throws IOException {

@@ -199,15 +199,8 @@ class LauncherTest {
         await().atMost(START).until(() -> launcher.output().contains("pod-0 ended (signal 9)"));
         await().atMost(START).until(() -> launcher.output().split("state=Leading", -1).length == 3);
 
-        for (var program : List.of("chromium", "node")) {
-            assumeTrue(Executables.has(program), "install " + program);
-        }
-        var address = launcher.output().replaceFirst("(?s).*see the locks at (\\S+).*", "$1");
         var shown = directory.resolve("page");
-        var browser = new ProcessBuilder("node", "../clients/kubectl/internal/ui/test/look.js", address)
-                .redirectErrorStream(true)
-                .redirectOutput(shown.toFile())
-                .start();
+        var browser = openPage(shown);
         try {
             awaitTexts(
                     shown,
@@ -227,6 +220,48 @@ class LauncherTest {
             browser.getOutputStream().close();
             browser.waitFor();
         }
+    }
+
+    @Test
+    void thePageMarksAFrozenSidecarOfAMutexLock() throws Exception {
+        var file = Files.writeString(directory.resolve("lock.yaml"), """
+            apiVersion: holdfast.dev/v1alpha1
+            kind: DistributedLock
+            metadata: {name: jobs}
+            spec: {mode: Mutex}
+            """);
+        var port = Integer.toString(Launcher.freePorts());
+        var local = launcher.launch("local", "--port", port, "--pods", "1", "--nodes", "1", "-f", file.toString());
+        await().atMost(START).until(() -> launcher.output().contains("state=Serving"));
+        var sidecars = local.descendants()
+                .filter(process -> process.info().command().orElse("").endsWith("java"))
+                .map(ProcessHandle::pid)
+                .toList();
+        var shown = directory.resolve("page");
+        var browser = openPage(shown);
+        try {
+            awaitTexts(shown, "acquires keys on demand");
+
+            Signals.send("STOP", sidecars);
+
+            awaitTexts(shown, "its sidecar does not answer");
+        } finally {
+            Signals.sendIfAlive("CONT", sidecars);
+            browser.getOutputStream().close();
+            browser.waitFor();
+        }
+    }
+
+    /** Starts a browser that writes the page's text to a file after each change, until its input is closed. */
+    private Process openPage(Path shown) throws IOException {
+        for (var program : List.of("chromium", "node")) {
+            assumeTrue(Executables.has(program), "install " + program);
+        }
+        var address = launcher.output().replaceFirst("(?s).*see the locks at (\\S+).*", "$1");
+        return new ProcessBuilder("node", "../clients/kubectl/internal/ui/test/look.js", address)
+                .redirectErrorStream(true)
+                .redirectOutput(shown.toFile())
+                .start();
     }
 
     private static void awaitTexts(Path file, String... texts) {

@@ -38,6 +38,7 @@ class LockDiagnosisTest {
         lockDelay: 0s           |  0 | Stopping         | IDLE      | no pod uses it now                  | ENDED
         suspend: true           | 120 | Following       | IDLE      | paused for 2 min                    | PAUSED
         mode: Mutex             |  0 | Serving dead     | FINE      |                                     | READY CANNOT
+        mode: Mutex             |  0 | Serving silent   | FINE      |                                     | READY CANNOT
         appHealth: {httpGet: {path: /up, port: 80}} | 60 | Following | NEEDS_YOU | its application does not answer GET :80/up | CANNOT
         mode: Shards, shards: 2 |  0 | 0 1 Serving      | FINE      | 3 pods share 2 shards, so more pods add no speed | HOLDS HOLDS READY
         mode: Shards, shards: 2 |  0 | 0 1 dead         | FINE      | all shards have an owner; 1 of 3 pods: its sidecar has not started | HOLDS HOLDS CANNOT
