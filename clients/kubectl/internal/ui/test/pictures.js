@@ -6,7 +6,7 @@ import { Browser } from "./browser.js";
 const browser = await Browser.start();
 try {
   const tab = await browser.newTab();
-  await tab.open(process.argv[2], { height: 730 });
+  await tab.open(process.argv[2], { height: 760 });
   await tab.shows(".votes", /./);
   const { data } = await tab.call("Page.captureScreenshot");
   await writeFile(new URL("../../../../../docs/page.png", import.meta.url), data, "base64");
