@@ -239,8 +239,8 @@ groups:
           summary: Shard {{ $labels.shard }} of lock {{ $labels.namespace }}/{{ $labels.lock }} changes its owner again and again
           description: >-
             Shard {{ $labels.shard }} of lock {{ $labels.lock }} in namespace {{ $labels.namespace }} has changed its owner {{ $value }} times in 10
-            minutes. Probably a poison message in it crashes one owner after the other. The other shards of those pods move too, so begin
-            with the shard that moved most often. The logs of the crashed applications show their last work.
+            minutes. Probably a poison message in it crashes one owner after the other. The other shards of those pods move too, so let
+            kubectl holdfast why name the shard. The logs of the crashed applications show their last work.
           runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastshardchangesowner
       - alert: HoldfastShardHasTwoOwners
         # As HoldfastTooManyHolders.
