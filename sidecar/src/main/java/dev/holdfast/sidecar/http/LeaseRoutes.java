@@ -157,7 +157,7 @@ final class LeaseRoutes {
         RequestParams.parseQuery(call);
         RequestParams body =
                 RequestParams.parseBody(call, "{\"leaseDuration\":\"30s\"}", "leaseDuration", "pinFor", "pinAtLeast");
-        PinTimes pin = PinTimes.parse(body).orElse(null);
+        PinFields pin = PinFields.parse(body).orElse(null);
         if (pin != null && !lease.options().isPinned()) {
             throw new BadRequestException("the key was acquired without pinFor; renew it without pinFor too");
         }

@@ -257,7 +257,7 @@ final class MutexRoutes {
 
     private static Mutex.KeyRequest parseRequest(
             Call call, RequestParams params, Mutex mutex, boolean autoRenew, Caller caller) {
-        PinTimes pin = PinTimes.parse(params).orElse(null);
+        PinFields pin = PinFields.parse(params).orElse(null);
         if (pin != null) {
             AcquireOptions options = AcquireOptions.pinned(pin.atMost(), pin.atLeast(), parseWait(params));
             return new Mutex.KeyRequest(options, caller, call.waitedBefore(), false);

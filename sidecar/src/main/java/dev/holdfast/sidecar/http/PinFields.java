@@ -7,7 +7,7 @@ import java.time.Duration;
 import java.util.Optional;
 
 /** The fields {@code pinFor} and {@code pinAtLeast} of a request that acquires or extends a pinned key. */
-record PinTimes(Duration atMost, Duration atLeast) {
+record PinFields(Duration atMost, Duration atLeast) {
 
     private static final Duration MAX_PIN = Duration.ofDays(3650);
 
@@ -16,7 +16,7 @@ record PinTimes(Duration atMost, Duration atLeast) {
      *
      * @throws BadRequestException if a time is out of range, or the request also has a field of an ordinary lease
      */
-    static Optional<PinTimes> parse(RequestParams body) {
+    static Optional<PinFields> parse(RequestParams body) {
         Optional<Duration> atMost = body.optionalDuration("pinFor", LeaseTiming.SHORTEST, MAX_PIN);
         Duration atLeast = body.optionalDuration("pinAtLeast", Duration.ZERO, KeyLease.MAX_KEEP_LOCKED_AFTER_RELEASE)
                 .orElse(Duration.ZERO);
@@ -28,6 +28,6 @@ record PinTimes(Duration atMost, Duration atLeast) {
                         || body.optionalBoolean("autoRenew").isPresent())) {
             throw new BadRequestException("pinFor replaces leaseDuration and autoRenew; leave those out");
         }
-        return atMost.map(time -> new PinTimes(time, atLeast));
+        return atMost.map(time -> new PinFields(time, atLeast));
     }
 }
