@@ -89,6 +89,12 @@ class Timer(Row):
         url = f"{trial.urls[0]}/v1/locks/{trial.locks['timers']}/keys/prices-{step.name}/acquire"
         assert trial.request(url, body=b"{}") == 409, "repeated work: the run's key is not kept"
 
+        # The key of all runs can outlast a crashed run's own key by up to a lease. No due time may be lost to that.
+        url = f"{trial.urls[0]}/v1/locks/{trial.locks['timers']}/keys/prices/acquire"
+        assert trial.request(url, body=b'{"wait":"5s"}') == 201
+        due = (time.time() // PERIOD + 1) * PERIOD
+        trial.wait_for("the delayed run", lambda: any(_due_of(s) == due for s in trial.work.steps(outcome="done")))
+
     def failing(self, trial: Trial) -> None:
         """The work rejects after an await. The other pod retries, and a run that fails in both stops no later one."""
         self._start(trial)
@@ -117,8 +123,10 @@ class Timer(Row):
             step = trial.started(trial.work.plan(SLOW_SECONDS))
             getattr(trial.processes[step.process], stop)()
             trial.processes[step.process].wait()
+            self._await_run_of(trial, step.name)
             self._await_later_run(trial)
-            trial.start(step.pod)
+            trial.wait_until_ready(trial.start(step.pod))
+            self._await_later_run(trial)
 
     def judge(self, trial: Trial) -> None:
         super().judge(trial)
@@ -139,6 +147,9 @@ class Timer(Row):
     def _await_all_timers(self, trial: Trial) -> None:
         for process in trial.processes:
             trial.wait_until_ready(process)
+
+    def _await_run_of(self, trial: Trial, due: str) -> None:
+        trial.wait_for(f"the run of {due}", lambda: any(s.name == due for s in trial.work.steps(outcome="done")))
 
     def _await_later_run(self, trial: Trial) -> Step:
         """Waits until a run is done that is not due yet."""

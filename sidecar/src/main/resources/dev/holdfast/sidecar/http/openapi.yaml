@@ -997,7 +997,7 @@ paths:
             example: {resourceId: my_file_name, lockOwner: random_id_abc123}
       responses:
         "200":
-          description: "`status` is 0 if the key was unlocked, 1 if it had no holder, 2 if another owner or pod holds it, and 3 if no quorum of Redis nodes responded."
+          description: "`status` is 0 if this owner held the key, and the sidecar then repeats the unlock until Redis responds. Otherwise it is 1 if the key had no holder, 2 if another owner or pod holds it, and 3 if no quorum of Redis nodes responded."
           content:
             application/json:
               schema:
