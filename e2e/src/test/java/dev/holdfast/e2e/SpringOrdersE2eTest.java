@@ -127,7 +127,7 @@ class SpringOrdersE2eTest extends NamespacePerExample {
         patiently("other pods hold both tasks").until(shop::podsOfUnfinishedRuns, pods -> pods.size() == 2);
         frozen.forEach(pod -> shell.signal("CONT", pod, "app"));
         patiently("the fence refuses the thawed payment")
-                .until(() -> shop.log(name(leader)).contains("StaleTokenException: a newer holder of orders/1 "));
+                .until(() -> shop.log(name(leader)).contains("StaleTokenException: a newer holder of \"orders/1\" "));
         shop.resume();
 
         assertThat(shop.payments(FROZEN_AMOUNT)).isZero();
