@@ -377,13 +377,7 @@ public final class Holdfast implements AutoCloseable {
             throws InterruptedException {
         String normalized = KeyNames.hashIfTooLong(key);
         Sidecar.PinTimes times = new Sidecar.PinTimes(atMost, atLeast);
-        return new KeyCall(
-                        this,
-                        sidecar,
-                        lock,
-                        KeyNames.fenceName(lock, normalized),
-                        List.of(normalized),
-                        options -> sidecar.acquirePinned(lock, normalized, options, times))
+        return newKeyCall(lock, normalized, options -> sidecar.acquirePinned(lock, normalized, options, times))
                 .tryAcquireGrant()
                 .map(grant -> new PinnedKey(this, sidecar, lock, normalized, grant, times));
     }
@@ -398,13 +392,13 @@ public final class Holdfast implements AutoCloseable {
     private KeyCall newKeyCall(String lock, String key) {
         String normalized = KeyNames.hashIfTooLong(key);
         rejectNestedCall(lock, normalized);
+        return newKeyCall(lock, normalized, options -> sidecar.acquire(lock, normalized, options));
+    }
+
+    private KeyCall newKeyCall(
+            String lock, String normalizedKey, Function<Sidecar.WaitOptions, CompletableFuture<Response>> sender) {
         return new KeyCall(
-                this,
-                sidecar,
-                lock,
-                KeyNames.fenceName(lock, normalized),
-                List.of(normalized),
-                options -> sidecar.acquire(lock, normalized, options));
+                this, sidecar, lock, KeyNames.fenceName(lock, normalizedKey), List.of(normalizedKey), sender);
     }
 
     /**
