@@ -12,6 +12,7 @@ import net.javacrumbs.shedlock.core.ClockProvider;
 import net.javacrumbs.shedlock.core.LockConfiguration;
 import net.javacrumbs.shedlock.core.LockProvider;
 import net.javacrumbs.shedlock.core.SimpleLock;
+import net.javacrumbs.shedlock.support.KeepAliveLockProvider;
 
 /**
  * Keeps Holdfast's lock of a running task for as long as the previous provider keeps its own, during a migration.
@@ -75,7 +76,10 @@ final class KeyKeeper {
             // Extend first, so that a previous provider that is slow or fails cannot let Holdfast's lock expire.
             if (!key.extend(terms.getLockAtMostFor(), atLeast.isNegative() ? Duration.ZERO : atLeast)) {
                 stopped.countDown();
-            } else if (elapsed.compareTo(terms.getLockAtMostFor()) >= 0 && hasPreviousLockExpired()) {
+            } else if (elapsed.compareTo(terms.getLockAtMostFor()) >= 0
+                    // Such a provider's lock is meant to last. If it has expired, its extensions have failed.
+                    && !(previousProvider instanceof KeepAliveLockProvider)
+                    && hasPreviousLockExpired()) {
                 stopped.countDown();
                 key.release();
             }

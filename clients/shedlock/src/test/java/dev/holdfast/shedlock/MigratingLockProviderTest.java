@@ -182,6 +182,27 @@ class MigratingLockProviderTest {
     }
 
     @Test
+    void holdfastsLockStaysIfAnOldOneThatShouldBeKeptAliveExpires() {
+        try (ScheduledExecutorService extender = Executors.newSingleThreadScheduledExecutor()) {
+            // It extends nothing, as during an outage of its database.
+            LockProvider lapsing = new KeepAliveLockProvider(old::lock, extender) {
+                @Override
+                public Optional<SimpleLock> lock(LockConfiguration terms) {
+                    return old.lock(terms);
+                }
+            };
+            SimpleLock running = new MigratingLockProvider(ours, lapsing)
+                    .lock(terms(SHORT, Duration.ZERO))
+                    .orElseThrow();
+
+            await().during(SHORT.multipliedBy(3)).until(() -> !isFree(otherPod));
+            assertThat(isFree(old)).isTrue();
+            running.unlock();
+            assertThat(isFree(otherPod)).isTrue();
+        }
+    }
+
+    @Test
     void providerThatWouldWaitForItselfIsRefused() {
         assertThatThrownBy(() -> new MigratingLockProvider(ours, ours)).hasMessageContaining("already uses Holdfast");
         assertThatThrownBy(() -> new MigratingLockProvider(ours, both)).hasMessageContaining("already uses Holdfast");
