@@ -29,11 +29,6 @@ markdown_extensions:
   - pymdownx.superfences
   - toc: {permalink: true}
 
-# These pages are for maintainers. Links lead to them.
-not_in_nav: |
-  decisions.md
-  threads.md
-
 nav:
   - Start:
       - Overview: README.md
@@ -90,5 +85,5 @@ nav:
       - Older versions: compatibility/UPGRADING.md
   - Design:
       - how-it-works.md
-      - measurements.md
+      - benchmarks/measurements.md
       - SECURITY.md

@@ -1,5 +1,5 @@
 # The ordinary way, from the project's root: docker build -f sidecar/src/image/Dockerfile -t sidecar .
-# The same parts as the image that Maven packs without Docker (docs/decisions.md, 11).
+# The same parts as the image that Maven packs without Docker (DECISIONS.md, 11).
 FROM docker.io/library/maven:3.10-eclipse-temurin-25 AS build
 WORKDIR /holdfast
 COPY . .

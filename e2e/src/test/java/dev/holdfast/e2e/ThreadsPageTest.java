@@ -41,7 +41,7 @@ class ThreadsPageTest {
         Set<String> started = names(NAME, code);
         Set<String> described = names(
                 Pattern.compile("(?m)(?:^\\| |`, )`(?!vert\\.x|main)([a-z-]+)"),
-                Project.read(Project.ROOT.resolve("docs/threads.md"))
+                Project.read(Project.ROOT.resolve("THREADS.md"))
                         .lines()
                         .filter(line -> line.startsWith("| `"))
                         .map(line -> line.substring(0, line.indexOf('|', 1)))

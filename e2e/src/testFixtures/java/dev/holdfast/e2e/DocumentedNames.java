@@ -43,10 +43,10 @@ record DocumentedNames(Path root) {
             client("shedlock", "src/main"),
             client("spring", "src/main"));
 
-    /** The guides describe all parts. The pages on decisions and threads describe the implementation. */
+    /** The guides describe all parts. */
     private static final Part GUIDES = new Part(
             "guides",
-            "README.md|docs/(?!decisions|threads|resources|http-api|metrics)[\\w-]+\\.md",
+            "README.md|docs/(?!resources|http-api|metrics)[\\w-]+\\.md",
             Stream.concat(
                             PARTS.stream().flatMap(part -> part.sources().stream()),
                             Stream.of("contract/src/main", "crds/src/main", "local/src/main", "holdfast"))

@@ -21,7 +21,6 @@ import org.junit.jupiter.params.provider.CsvSource;
 class DocumentsTest {
     private static final Path ROOT = Path.of("..");
     private static final Path DOCS = ROOT.resolve("docs");
-    private static final List<Path> FOR_MAINTAINERS = List.of(DOCS.resolve("decisions.md"), DOCS.resolve("threads.md"));
     private static final Pattern INCLUDED =
             Pattern.compile("<!-- the text of (\\S+) -->\n(?:\n```\\w*\n.*?\n```\n)?", Pattern.DOTALL);
     private static final Pattern LINK = Pattern.compile("\\]\\(([^)#\\s]*)(#[^)\\s]*)?\\)");
@@ -112,7 +111,7 @@ class DocumentsTest {
     @Test
     void manualNamesNoCommitsAndNoTests() throws IOException {
         for (var page : pages()) {
-            if (page.startsWith(DOCS) && !FOR_MAINTAINERS.contains(page)) {
+            if (page.startsWith(DOCS)) {
                 assertThat(Files.readString(page).replaceAll("<!--.*-->", ""))
                         .as(page.toString())
                         .doesNotContainPattern("`[0-9a-f]{7,8}`|[a-z2]Test\\b");
@@ -129,7 +128,7 @@ class DocumentsTest {
                 .collect(Collectors.toSet());
 
         assertThat(pages())
-                .filteredOn(page -> page.startsWith(DOCS) && !page.equals(index) && !FOR_MAINTAINERS.contains(page))
+                .filteredOn(page -> page.startsWith(DOCS) && !page.equals(index))
                 .hasSizeGreaterThan(20)
                 .allMatch(page -> listed.contains(page.normalize()), "is in docs/README.md");
     }

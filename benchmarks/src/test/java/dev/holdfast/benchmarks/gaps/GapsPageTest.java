@@ -12,7 +12,7 @@ import org.junit.jupiter.api.Test;
 /** The manual and the README show the figures of the last campaign. With {@code -Ddocs.update}, this test writes the table and the chart. */
 class GapsPageTest {
 
-    private static final Path PAGE = Path.of("../docs/measurements.md");
+    private static final Path PAGE = Path.of("measurements.md");
     private static final List<String> EVENTS_OF_THE_CHART = List.of(
             "rollout",
             "crash",

@@ -30,7 +30,7 @@ import java.util.stream.IntStream;
  *
  * <p>A volume mount closes that gap. Each application container mounts an empty volume, with the value of the
  * {@code holdfast.dev/may-start} annotation as the subpath. The kubelet cannot create a container whose subpath expands
- * to an empty value, so the sidecar blocks the start by emptying the annotation. See decision 62 in docs/decisions.md.
+ * to an empty value, so the sidecar blocks the start by emptying the annotation. See decision 62 in DECISIONS.md.
  */
 final class WaitContainer {
     private static final String START_GATE_VOLUME = "holdfast-start";
