@@ -260,10 +260,10 @@ spec:
                     s|ms|s|m|h))+)$') || (duration(self) >= duration('1s'))"
               maxLeaseDuration:
                 description: "The longest lease that a caller gets for a key. The\
-                  \ default is maxLeaseDuration of the node set. If most nodes of\
-                  \ the cluster's Redis restart empty, all locks of the namespace\
-                  \ are unavailable for this long. So set it no higher than your callers\
-                  \ need. Only for mode Mutex."
+                  \ default is leaseDuration. If most nodes of the cluster's Redis\
+                  \ restart empty, all locks of the namespace are unavailable for\
+                  \ this long. So set it no higher than your callers need. Only for\
+                  \ mode Mutex."
                 maxLength: 24
                 type: "string"
                 x-kubernetes-validations:
@@ -466,7 +466,9 @@ spec:
                   \ pods lack the readiness gate, or the Redis nodes contradict what\
                   \ a pod reports. Suspended appears with spec.suspend, and Preferred\
                   \ with spec.prefer. StandbyReady appears if clusters share the lock.\
-                  \ HandedOver appears with the annotation holdfast.dev/hand-over."
+                  \ HandedOver appears with the annotation holdfast.dev/hand-over.\
+                  \ LeaseLimitInherited appears on a Mutex lock that has kept the\
+                  \ maxLeaseDuration of its node set in an upgrade."
                 items:
                   properties:
                     lastTransitionTime:

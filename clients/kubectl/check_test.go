@@ -122,13 +122,19 @@ func TestCheckTriesTheWebhook(t *testing.T) {
 
 func TestCheckMentionsALockThatKeepsTheQuarantineLong(t *testing.T) {
 	set := withJSONReplacements(nodeSetList(), `"status":{"conditions"`, `"spec":{"maxLeaseDuration":"1m"},"status":{"conditions"`)
+	const inherited = `,"status":{"conditions":[{"type":"LeaseLimitInherited","status":"True"}]}`
 	for spec, remark := range map[string]string{
-		`{"mode":"Mutex","leaseDuration":"10s"}`:                          "at 1m0s, so two Redis restarts can stop all locks of the namespace for that long\n                Set its maxLeaseDuration",
+		`{"mode":"Mutex","leaseDuration":"10s"}`:                          "",
+		`{"mode":"Mutex","leaseDuration":"40s"}`:                          "at 40s",
+		`{"mode":"Mutex","leaseDuration":"10s"}` + inherited:              "at 1m0s, so two Redis restarts can stop all locks of the namespace for that long\n                Set its maxLeaseDuration",
 		`{"mode":"Shards","leaseDuration":"20s","lockDelay":"5s"}`:        "at 45s",
 		`{"mode":"Mutex","leaseDuration":"10s","maxLeaseDuration":"10s"}`: "",
 		`{"mode":"Mutex","leaseDuration":"10s","nodeSet":"own"}`:          "",
 	} {
-		lock := object{"metadata": object{"namespace": "shop", "name": "pay"}, "spec": json.RawMessage(spec)}
+		var lock object
+		if err := json.Unmarshal([]byte(`{"metadata":{"namespace":"shop","name":"pay"},"spec":`+spec+`}`), &lock); err != nil {
+			t.Fatal(err)
+		}
 		newMock(t, "no pods").on("list distributedlocks*", listOf(lock)).on("list redisnodesets*", set)
 		_, out := runPlugin(t.Context(), "check", "-A")
 		if strings.Contains(out, "this lock keeps the quarantine of its namespace "+remark) != (remark != "") {

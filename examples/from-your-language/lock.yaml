@@ -15,4 +15,3 @@ metadata:
 spec:
   mode: Mutex
   leaseDuration: 3s
-  maxLeaseDuration: 10s

@@ -6,4 +6,3 @@ spec:
   mode: Mutex
   # The work goes on even if a restart of the sidecar takes ten seconds.
   leaseDuration: 20s
-  maxLeaseDuration: 20s

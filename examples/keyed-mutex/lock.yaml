@@ -6,5 +6,3 @@ metadata:
 spec:
   mode: Mutex
   leaseDuration: 3s
-  # No caller gets a longer lease, so locks return sooner after a restart of Redis.
-  maxLeaseDuration: 10s

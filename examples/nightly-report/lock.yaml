@@ -5,4 +5,3 @@ metadata:
   name: jobs
 spec:
   mode: Mutex
-  maxLeaseDuration: 10s

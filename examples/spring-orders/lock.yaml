@@ -12,7 +12,6 @@ metadata:
   name: orders
 spec:
   mode: Mutex
-  maxLeaseDuration: 10s
 ---
 # Each task of ShedLock is a key of this lock. Only the profile "shedlock" uses it.
 apiVersion: holdfast.dev/v1alpha1
@@ -21,4 +20,3 @@ metadata:
   name: jobs
 spec:
   mode: Mutex
-  maxLeaseDuration: 10s

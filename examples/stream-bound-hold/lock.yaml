@@ -6,4 +6,3 @@ spec:
   mode: Mutex
   # This is long, to show that the next pod does not wait until the lease expires.
   leaseDuration: 60s
-  maxLeaseDuration: 60s

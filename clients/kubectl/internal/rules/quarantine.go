@@ -24,9 +24,9 @@ func ExplainLongQuarantine(lock cluster.Lock, set *cluster.NodeSet) (why, next s
 	maxLease := parseDurationOrZero(set.Spec.MaxLeaseDuration)
 	lease, next := lock.LeaseDuration(), "Shorten its leases or its lockDelay, or accept that; see docs/redis-nodes.md#quarantine"
 	switch {
-	case lock.IsMutex() && lock.Spec.MaxLeaseDuration == "":
+	case lock.Spec.MaxLeaseDuration == "" && lock.Condition("LeaseLimitInherited").Status == "True":
 		lease, next = maxLease, "Set its maxLeaseDuration to the longest lease that its callers need; see docs/redis-nodes.md#quarantine"
-	case lock.IsMutex():
+	case lock.Spec.MaxLeaseDuration != "":
 		lease = parseDurationOrZero(lock.Spec.MaxLeaseDuration)
 	case lock.Spec.Mode == "Shards":
 		lease *= 2

@@ -200,11 +200,10 @@ public record DistributedLockSpec(
         @Nullable
         List<Map<String, String>> prefer,
 
-        @JsonPropertyDescription(
-                "The longest lease that a caller gets for a key. The default is maxLeaseDuration of the"
-                        + " node set. If most nodes of the cluster's Redis restart empty, all locks of the namespace"
-                        + " are unavailable for this long. So set it no higher than your callers need. Only for mode"
-                        + " Mutex.")
+        @JsonPropertyDescription("The longest lease that a caller gets for a key. The default is leaseDuration. If"
+                + " most nodes of the cluster's Redis restart empty, all locks of the namespace"
+                + " are unavailable for this long. So set it no higher than your callers need. Only for mode"
+                + " Mutex.")
         @SchemaFrom(type = String.class)
         @DurationField
         @ValidationRule(value = "duration(self) <= duration('10m')", message = "maxLeaseDuration must be at most 10m")
@@ -301,6 +300,11 @@ public record DistributedLockSpec(
                 : Optional.of(exposure.equals(Exposure.NONE) ? LockFile.IdleUntil.Asked : LockFile.IdleUntil.Ready);
     }
 
+    /** Returns the longest lease that a caller may ask for. Empty unless the mode is Mutex. */
+    public Optional<Duration> leaseLimit() {
+        return Optional.ofNullable(maxLeaseDuration == null && mode == Mode.Mutex ? leaseDuration : maxLeaseDuration);
+    }
+
     /** Builds the lock file, which is the configuration that the lock's sidecars read. */
     public LockFile file(String lock, String namespace, LockFile.Nodes nodes) {
         return new LockFile(
@@ -324,7 +328,7 @@ public record DistributedLockSpec(
                 shards == null ? 0 : shards,
                 preferred(),
                 0,
-                Optional.ofNullable(maxLeaseDuration).map(maxLease -> new LockFile.LeaseLimit(maxLease, false)),
+                leaseLimit().map(longest -> new LockFile.LeaseLimit(longest, false)),
                 idleUntil(),
                 Optional.ofNullable(handOverTimeout).or(() -> Optional.ofNullable(shardHandOverTimeout)));
     }

@@ -18,7 +18,8 @@ public record DistributedLockStatus(
                 + " holder does not work or gets no traffic, a key is stuck, pods lack the readiness gate, or the Redis nodes"
                 + " contradict what a pod reports. Suspended appears"
                 + " with spec.suspend, and Preferred with spec.prefer. StandbyReady appears if clusters share"
-                + " the lock. HandedOver appears with the annotation holdfast.dev/hand-over.")
+                + " the lock. HandedOver appears with the annotation holdfast.dev/hand-over. LeaseLimitInherited"
+                + " appears on a Mutex lock that has kept the maxLeaseDuration of its node set in an upgrade.")
         List<Condition> conditions,
 
         @JsonPropertyDescription(

@@ -55,7 +55,7 @@ class InPlaceUpgradeE2eTest {
                 apiVersion: holdfast.dev/v1alpha1
                 kind: DistributedLock
                 metadata: {name: orders}
-                spec: {mode: Mutex}
+                spec: {mode: Mutex, maxLeaseDuration: 1m}
                 """);
         workers.apply(2);
         plugin = Plugin.build(scratch, installation, kube);

@@ -55,7 +55,7 @@ class OtherPlatformsE2eTest {
         cluster.install("clusterNodeSet.image=" + Images.redis().orElseThrow());
         Kube kube = cluster.kube;
         kube.apply(Project.read(Example.named("keyed-mutex").folder().resolve("lock.yaml"))
-                .replace("maxLeaseDuration: 10s", "maxLeaseDuration: 60s"));
+                .replace("mode: Mutex", "mode: Mutex\n  maxLeaseDuration: 60s"));
         // The example's short lease is for impatient readers. Here it must outlast the start of the other pod.
         Example.named("leader-election")
                 .applyTo(

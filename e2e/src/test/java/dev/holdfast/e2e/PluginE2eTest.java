@@ -63,7 +63,7 @@ class PluginE2eTest {
                 apiVersion: holdfast.dev/v1alpha1
                 kind: DistributedLock
                 metadata: {name: orders}
-                spec: {mode: Mutex}
+                spec: {mode: Mutex, maxLeaseDuration: 1m}
                 ---
                 apiVersion: holdfast.dev/v1alpha1
                 kind: DistributedLock

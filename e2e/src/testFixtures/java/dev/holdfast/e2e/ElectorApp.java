@@ -55,7 +55,7 @@ record ElectorApp(String name, Set<Trait> traits, Competitor competitor) impleme
                 spec: {mode: Mutex%2$s}
                 """.formatted(
                         name,
-                        traits.contains(Trait.FULL_QUARANTINE) ? "" : ", maxLeaseDuration: 10s",
+                        traits.contains(Trait.FULL_QUARANTINE) ? ", maxLeaseDuration: 1m" : "",
                         traits.contains(Trait.SERVES_TRAFFIC)
                                 ? "exposure: {service: {ports: [{port: 80, targetPort: 8080}]}}"
                                 : "",

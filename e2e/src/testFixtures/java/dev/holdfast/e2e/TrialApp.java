@@ -35,7 +35,7 @@ sealed interface TrialApp permits ScriptApp, ElectorApp {
         BUSY,
         /** Its sidecar requests 10m, as in an installation that began with an early version. */
         SMALL_SIDECAR_CPU_REQUEST,
-        /** Its Mutex lock has no {@code maxLeaseDuration}, so its namespace keeps the whole quarantine. */
+        /** Its Mutex lock allows leases of a minute, so its namespace keeps the whole quarantine. */
         FULL_QUARANTINE,
         /** Its lock has a {@code lockDelay} that the bounds do not allow for, so they must catch its slow failover. */
         INJECTED_LOCK_DELAY

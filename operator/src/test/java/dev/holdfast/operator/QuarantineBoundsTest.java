@@ -364,10 +364,38 @@ class QuarantineBoundsTest {
     }
 
     @Test
-    void limitThatIsDeclaredLaterCountsAfterTheOlderPods() throws IOException {
+    void mutexWithoutALimitCountsAsItsLease() throws IOException {
         start();
+        assertThat(apply("orders", "{mode: Mutex, leaseDuration: 1s}").longestKeyLease())
+                .isEqualTo(ofSeconds(1));
+        assertThat(bound()).isEqualTo(ofSeconds(1));
+
+        assertThat(apply("orders", "{mode: Mutex, leaseDuration: 2s}").longestKeyLease())
+                .isEqualTo(ofSeconds(2));
+        assertThat(bound()).isEqualTo(ofSeconds(2));
+    }
+
+    @Test
+    void mutexOfTheLastReleaseKeepsItsLimitUntilItDeclaresOneAndTheOlderPodsAreGone() throws IOException {
+        start();
+        LockFile limited = apply("orders", "{mode: Mutex, leaseDuration: 1s}");
         shop.pods().create("older", "10.0.0.1", "orders");
-        apply("orders", "{mode: Mutex, leaseDuration: 1s}");
+        stopLeaders();
+        var secret = server.client().secrets().inNamespace(shop.name()).withName("holdfast-orders-lock");
+        String released =
+                Json.serializePretty(limited.withLeaseLimit(Optional.empty()).toJson());
+        secret.edit(it -> it.edit()
+                .addToData("orders.json", SecretStore.encodeBase64(released))
+                .build());
+        startLeader();
+
+        shop.awaitLock("orders", "LeaseLimitInherited", "ExistedAtUpgrade");
+        assertThat(apply("orders", "{mode: Mutex, leaseDuration: 1500ms}").longestKeyLease())
+                .isEqualTo(LONGEST);
+        secret.delete();
+        await().atMost(AWAIT_TIMEOUT).until(() -> shop.configuration("orders") != null);
+        assertThat(file("orders").longestKeyLease()).isEqualTo(LONGEST);
+
         assertThat(apply("orders", "{mode: Mutex, leaseDuration: 1s, maxLeaseDuration: 2s}")
                         .isLeaseLimitRequired())
                 .isTrue();

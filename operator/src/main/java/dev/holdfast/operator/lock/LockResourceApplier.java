@@ -89,7 +89,11 @@ final class LockResourceApplier {
             // The Secret is written only if Redis nodes are available. Otherwise the sidecars keep their old
             // configuration.
             errors.applyAndRecordFailure("Secret", () -> {
-                Secret next = wanted.configurationSecret(ready.nodes(), lockLayout, isPausedElsewhere);
+                Secret next = wanted.configurationSecret(
+                        ready.nodes(),
+                        lockLayout,
+                        isPausedElsewhere,
+                        InheritedLeaseLimit.appliesTo(lock, existingSecret));
                 existingSecret
                         .filter(Orphans::isOrphan)
                         .ifPresent(orphan -> rejectOwnerlessSecretOfSharedLock(wanted, orphan, ready.nodes()));

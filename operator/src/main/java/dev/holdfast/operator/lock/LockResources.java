@@ -68,12 +68,14 @@ final class LockResources {
     }
 
     /** The Secret with the configuration of the lock's sidecars. */
-    Secret configurationSecret(LockFile.Nodes nodes, LockLayout lockLayout, boolean isPausedElsewhere) {
+    Secret configurationSecret(
+            LockFile.Nodes nodes, LockLayout lockLayout, boolean isPausedElsewhere, boolean inheritsLeaseLimit) {
         // Only the cluster's Redis shortens its quarantine to a lock's lease limit, and so requires it.
         boolean isLeaseLimitRequired = spec.nodeSet() == null;
         LockFile file = spec.file(lockName, namespace, nodes)
                 .withShards(lockLayout.shardCount(), lockLayout.resize().newShardCount())
-                .withLeaseLimit(Optional.ofNullable(spec.maxLeaseDuration())
+                .withLeaseLimit(spec.leaseLimit()
+                        .filter(_ -> !inheritsLeaseLimit)
                         .map(longest -> new LockFile.LeaseLimit(longest, isLeaseLimitRequired)));
         return new SecretBuilder()
                 .withNewMetadata()

@@ -80,18 +80,16 @@ final class LockStatusWriter {
             ModeSpecificStatus modeStatus) {
         String restartAdvice =
                 secret.map(it -> OutdatedSidecars.restartAdvice(it, pods)).orElse("");
-        return write(
-                lock,
-                pods,
-                crossClusterStatus,
-                modeStatus,
-                conditions -> setReadyConditions(
-                        nodes,
-                        pods,
-                        modeStatus.notReadyReason().or(crossClusterStatus::missingSharedSetReference),
-                        modeStatus.readyMessageSuffix(),
-                        restartAdvice,
-                        conditions));
+        return write(lock, pods, crossClusterStatus, modeStatus, conditions -> {
+            setReadyConditions(
+                    nodes,
+                    pods,
+                    modeStatus.notReadyReason().or(crossClusterStatus::missingSharedSetReference),
+                    modeStatus.readyMessageSuffix(),
+                    restartAdvice,
+                    conditions);
+            InheritedLeaseLimit.addTo(conditions, lock, secret);
+        });
     }
 
     /**

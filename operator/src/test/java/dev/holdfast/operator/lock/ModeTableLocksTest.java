@@ -159,7 +159,7 @@ class ModeTableLocksTest {
                 Optional.empty(),
                 lock.getSpec().leaseDuration());
         return SecretStore.decodedValue(
-                new LockResources(lock).configurationSecret(nodes, lockLayout, false), "modes.json");
+                new LockResources(lock).configurationSecret(nodes, lockLayout, false, false), "modes.json");
     }
 
     private static LockFile.Nodes nodes(Optional<Sharing> sharing) {

@@ -147,7 +147,8 @@ final class RequestParams {
                 LeaseTiming.SHORTEST,
                 max,
                 ". No lease exceeds the maxLeaseDuration of the lock or its node set. To hold a key for longer, renew its lease in time"
-                        + " with POST /v1/leases/{leaseId}/renew, or acquire it with \"autoRenew\":true");
+                        + " with POST /v1/leases/{leaseId}/renew, or acquire it with \"autoRenew\":true. Otherwise raise the"
+                        + " lock's spec.maxLeaseDuration, which defaults to its leaseDuration");
     }
 
     Optional<Duration> optionalDuration(String name, Duration min, Duration max) {

@@ -315,10 +315,10 @@ public final class KeyLease implements Grant {
         }
         Duration maxDuration = maxLeaseDuration.get();
         if (newLeaseDuration.filter(asked -> asked.compareTo(maxDuration) > 0).isPresent()) {
-            throw new BadRequestException(
-                    "leaseDuration " + DurationText.format(newLeaseDuration.get())
-                            + " is above the maxLeaseDuration " + DurationText.format(maxDuration)
-                            + " of the lock or its node set; shorten leaseDuration, and renew the lease for as long as you need the key");
+            throw new BadRequestException("leaseDuration " + DurationText.format(newLeaseDuration.get())
+                    + " is above the maxLeaseDuration " + DurationText.format(maxDuration)
+                    + " of the lock or its node set; shorten leaseDuration, and renew the lease for as long as you need the key."
+                    + " Otherwise raise the lock's spec.maxLeaseDuration, which defaults to its leaseDuration");
         }
         // Cap the duration that Redis gets. A renewal without a new duration reuses the previous one, and the lock's
         // maxLeaseDuration may have been lowered since then.

@@ -157,7 +157,8 @@ class BadRequestTest {
                 "POST " + lease + "/renew",
                 "{\"leaseDuration\":\"11s\"}",
                 "leaseDuration 11s is above the maxLeaseDuration 10s of the lock or its node set;"
-                        + " shorten leaseDuration, and renew the lease for as long as you need the key");
+                        + " shorten leaseDuration, and renew the lease for as long as you need the key."
+                        + " Otherwise raise the lock's spec.maxLeaseDuration, which defaults to its leaseDuration");
         assertRefused(
                 "DELETE " + lease + "?keepFor=1m",
                 "",

@@ -394,8 +394,8 @@ class MutexRoutesTest extends TwoPods {
 
     @Test
     void problemsSayWhatIsAllowed() throws Exception {
-        assertProblem(acquireInB("x", "{\"leaseDuration\":\"5m\"}"), 400, "maxLeaseDuration");
         assertProblem(acquireInB("x", "{\"leaseDuration\":\"5m\"}"), 400, "\"autoRenew\":true");
+        assertProblem(acquireInB("x", "{\"leaseDuration\":\"5m\"}"), 400, "spec.maxLeaseDuration");
         assertProblem(acquireInB("x", "{\"leaseDuration\":\"1h\"}"), 400, "/renew");
         assertProblem(acquireInB("x", "{\"leaseDuration\":\"1ms\"}"), 400, "100ms to 2s");
         assertProblem(acquireInB("x", "{\"leaseDuration\":10}"), 400, "10s");
