@@ -36,18 +36,15 @@ nav:
       - guarantees.md
       - glossary.md
       - comparison.md
-      - Switch from another tool: migrate.md
   - Guides:
       - applications.md
       - recipes.md
       - leader.md
-      - traffic.md
       - keys.md
       - scheduled-jobs.md
       - plain-http.md
       - shards.md
       - Unchanged programs: run.md
-      - jobs.md
       - fencing-tokens.md
       - clusters.md
       - Clients:
@@ -69,7 +66,6 @@ nav:
       - sizing.md
       - upgrade.md
       - kubectl plugin: clients/kubectl/README.md
-      - web-ui.md
       - monitoring.md
       - runbook.md
       - troubleshooting.md
@@ -77,12 +73,11 @@ nav:
       - HTTP API: http-api.md
       - Resources: resources.md
       - modes.md
+      - who-holds.md
       - injection.md
       - Chart values: helm/holdfast/README.md
-      - metrics.md
-      - compatibility.md
       - CHANGELOG.md
-      - Older versions: compatibility/UPGRADING.md
+      - Notes on versions: compatibility/UPGRADING.md
   - Design:
       - how-it-works.md
       - benchmarks/measurements.md

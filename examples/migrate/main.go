@@ -1,4 +1,4 @@
-// Command migrate has each version of an application that switches to Holdfast, as docs/migrate.md describes it.
+// Command migrate has each version of an application that switches to Holdfast, as docs/comparison.md describes.
 // Its work appends lines of "MILLISECONDS POD RUN" to a file. Two runs have overlapped if their lines alternate.
 package main
 

@@ -1,4 +1,4 @@
-"""The samples that hold keys over plain HTTP: docs/plain-http.md, and the scripts of two example Deployments."""
+"""The samples that hold keys over plain HTTP: examples/plain-http, and the scripts of two example Deployments."""
 
 import dataclasses
 import shutil

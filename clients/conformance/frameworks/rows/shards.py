@@ -173,7 +173,7 @@ ROWS = [
     ),
     Workers(
         name="shell",
-        files={"loop.sh": block(PAGE, "finished=true"), "psql": PSQL, "send": SEND},
+        files={"loop.sh": block("docs/plain-http.md", "finished=true"), "psql": PSQL, "send": SEND},
         command="bash loop.sh",
         locks={"orders": TWO_SHARDS},
         names=NUMBERS,

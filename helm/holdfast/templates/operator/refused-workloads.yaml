@@ -72,7 +72,7 @@ An operator with a format number refuses these pods already, so they do not bloc
   {{- end -}}
 
   {{- if $refused -}}
-    {{- fail (printf "these workloads would get no new pods, because holdfast.dev/start: WhenHeld now needs holdfast.dev/on-lost: Stop, and Continue is no longer supported: %s; remove both annotations, and start the program with: holdfast-run LOCK -- COMMAND; a Job or CronJob can set holdfast.dev/on-lost: Stop instead; see docs/jobs.md" ($refused | uniq | sortAlpha | join ", ")) -}}
+    {{- fail (printf "these workloads would get no new pods, because holdfast.dev/start: WhenHeld now needs holdfast.dev/on-lost: Stop, and Continue is no longer supported: %s; remove both annotations, and start the program with: holdfast-run LOCK -- COMMAND; a Job or CronJob can set holdfast.dev/on-lost: Stop instead; see docs/run.md" ($refused | uniq | sortAlpha | join ", ")) -}}
   {{- else if $leftOver -}}
     {{- fail (printf "these pods of changed workloads still have holdfast.dev/start: WhenHeld, so they keep running if they lose their lock: %s; wait for the rollout, or delete them if it has stalled" ($leftOver | sortAlpha | join ", ")) -}}
   {{- end -}}

@@ -120,7 +120,7 @@ class DockerE2eTest {
 
     @Test
     void standbyTakesOverUnderCompose(@TempDir Path folder) throws IOException {
-        try (Running compose = Running.start(printed("docs/applications.md", "compose.yaml up"), folder)) {
+        try (Running compose = Running.start(printed("docs/install.md", "compose.yaml up"), folder)) {
             compose.awaitOutput("report with token");
             boolean appLeads = !tokens("app").isEmpty();
             String leader = appLeads ? "app" : "standby";
@@ -147,10 +147,10 @@ class DockerE2eTest {
 
     @Test
     void containerOnTheBridgeReachesLocal(@TempDir Path folder) throws IOException {
-        try (Running local = Running.start(printed("docs/applications.md", "--listen"), folder)) {
+        try (Running local = Running.start(printed("docs/install.md", "--listen"), folder)) {
             local.awaitOutput("state=Leading");
 
-            assertThat(run(printed("docs/applications.md", "docker run"))).contains("\"lock\":\"payments\"");
+            assertThat(run(printed("docs/install.md", "docker run"))).contains("\"lock\":\"payments\"");
         }
     }
 

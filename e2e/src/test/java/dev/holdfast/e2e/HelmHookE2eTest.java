@@ -42,7 +42,7 @@ class HelmHookE2eTest {
     @Test
     void hooksOfInstallAndUpgradeHoldOneLockThatOutlastsTheRelease(@TempDir Path folder) throws IOException {
         installation.install();
-        var recipe = ManualSection.of("jobs.md", "Use a lock in a Helm hook");
+        var recipe = ManualSection.of("run.md", "Use a lock in a Helm hook");
         var shell = UserShell.in(folder, installation, kube);
         shell.write("chart/Chart.yaml", "{apiVersion: v2, name: app, version: 1.0.0}");
         shell.write("chart/values.yaml", "image: " + Images.app());

@@ -21,8 +21,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledIfEnvironmentVariable;
 
 /**
- * Rolls out each path of docs/migrate.md on real pods, and rolls it back. After each rollout the work must continue, and
- * no two runs of it may overlap. The ShedLock module tests the path for ShedLock.
+ * Rolls out each path of docs/comparison.md on real pods, and rolls it back. After each rollout the work must continue,
+ * and no two runs of it may overlap. The ShedLock module tests the path for ShedLock.
  */
 @OnCluster
 @EnabledIfEnvironmentVariable(
@@ -99,7 +99,7 @@ class MigrationE2eTest extends NamespacePerExample {
 
     private App fromNoLock() throws IOException {
         App app = new App("app", "migrate, --lock=single");
-        String ownDefaults = ManualSection.of("migrate.md", "One replica without a lock")
+        String ownDefaults = ManualSection.of("comparison.md", "One replica without a lock")
                 .blocks("yaml")
                 .getFirst()
                 .strip();

@@ -92,7 +92,7 @@ class OutboxE2eTest {
                 .isPositive();
     }
 
-    /** This rollout meets both conditions of docs/shards.md: a new pod joins, and an old one stops right afterwards. */
+    /** This rollout meets both conditions of docs/who-holds.md: a new pod joins, and an old one stops right after. */
     @Test
     @Order(2)
     void rolloutMovesEachShardAboutOnce() {

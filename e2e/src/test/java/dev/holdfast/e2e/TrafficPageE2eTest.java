@@ -20,7 +20,7 @@ import org.junit.jupiter.api.TestInstance.Lifecycle;
 import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Runs the manifests and commands of docs/traffic.md, in the order of the page. */
+/** Runs the manifests and commands for traffic in docs/leader.md, in the order of the page. */
 @OnCluster
 @Tag("slice-traffic")
 @TestInstance(Lifecycle.PER_CLASS)
@@ -211,6 +211,6 @@ class TrafficPageE2eTest {
     }
 
     private static ManualSection section(String heading) {
-        return ManualSection.of("traffic.md", heading);
+        return ManualSection.of("leader.md", heading);
     }
 }

@@ -30,7 +30,7 @@ record DocumentedNames(Path root) {
                     "docs/resources.md",
                     List.of("crds/distributedlocks.holdfast.dev-v1.yml", "crds/redisnodesets.holdfast.dev-v1.yml")),
             new Part("http", "docs/http-api.md", List.of("sidecar/src/main/resources/dev/holdfast/sidecar/http")),
-            new Part("metrics", "docs/metrics.md", List.of("sidecar/src/main/java", "operator/src/main/java")),
+            new Part("metrics", "docs/monitoring.md", List.of("sidecar/src/main/java", "operator/src/main/java")),
             new Part("chart", "helm/holdfast/README.md", List.of("helm/holdfast")),
             new Part("redlock", "redlock/README.md", List.of("redlock/src/main/java")),
             client("controller-runtime", ""),
@@ -46,7 +46,7 @@ record DocumentedNames(Path root) {
     /** The guides describe all parts. */
     private static final Part GUIDES = new Part(
             "guides",
-            "README.md|docs/(?!resources|http-api|metrics)[\\w-]+\\.md",
+            "README.md|docs/(?!resources|http-api)[\\w-]+\\.md",
             Stream.concat(
                             PARTS.stream().flatMap(part -> part.sources().stream()),
                             Stream.of("contract/src/main", "crds/src/main", "local/src/main", "holdfast"))

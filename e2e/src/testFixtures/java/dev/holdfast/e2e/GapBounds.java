@@ -62,7 +62,7 @@ final class GapBounds {
     /** The Service must follow in time, also if the operator's leader was lost with the holder. */
     static final Limit SERVICE_FOLLOWS = SERVICE.atMost(SERVICE_DELAY_SECONDS);
 
-    /** The probe has a period of a second, and docs/leader.md gives the holder 15 s. Then its client resigns. */
+    /** The probe has a period of a second, and docs/who-holds.md gives the holder 15 s. Then its client resigns. */
     static final Limit UNREADY = GAP.atMost(1 + 15 + FAILOVER_SECONDS + SERVICE_DELAY_SECONDS);
 
     /** docs/guarantees.md promises a correct Service within 20 s if connections to the API server go silent. */

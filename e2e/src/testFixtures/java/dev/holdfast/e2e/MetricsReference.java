@@ -11,7 +11,7 @@ import java.util.Set;
 import java.util.regex.Pattern;
 
 /**
- * The metrics in docs/metrics.md. Tests of the sidecar and the operator compare this page with the real metrics. The
+ * The metrics in docs/monitoring.md. Tests of the sidecar and the operator compare this page with the real metrics. The
  * reasons of admissions are in docs/injection.md.
  *
  * @param types the type of each metric
@@ -29,8 +29,9 @@ record MetricsReference(Map<String, String> types, Map<String, Set<String>> labe
         var types = new HashMap<String, String>();
         var labels = new HashMap<String, Set<String>>();
         var values = new HashMap<String, Set<String>>();
-        var lines = Files.readAllLines(Project.ROOT.resolve("docs/metrics.md"));
-        for (var row : lines.stream().filter(line -> line.startsWith("| `")).toList()) {
+        var lines = Files.readAllLines(Project.ROOT.resolve("docs/monitoring.md")).stream()
+                .dropWhile(line -> !line.equals("## Metrics of the sidecars"));
+        for (var row : lines.filter(line -> line.startsWith("| `")).toList()) {
             var cells = Arrays.stream(row.split("\\|", -1))
                     .map(cell -> cell.strip().replace("`", ""))
                     .toList();

@@ -3,6 +3,7 @@ package dev.holdfast.local;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -15,7 +16,7 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.CsvFileSource;
 
 /** Checks that pages show the current text of files, and that their links lead to files. */
 class DocumentsTest {
@@ -24,6 +25,12 @@ class DocumentsTest {
     private static final Pattern INCLUDED =
             Pattern.compile("<!-- the text of (\\S+) -->\n(?:\n```\\w*\n.*?\n```\n)?", Pattern.DOTALL);
     private static final Pattern LINK = Pattern.compile("\\]\\(([^)#\\s]*)(#[^)\\s]*)?\\)");
+
+    private static final Pattern MANUAL_LINK = Pattern.compile("(docs/[a-z-]+\\.md)(#[a-z0-9-]+)?");
+
+    /** The files in {@code compatibility} are what old releases wrote. */
+    private static final String SOURCE_FILE =
+            "(?!\\.\\./compatibility/).*(/holdfast|\\.(java|go|py|ts|js|ya?ml|tpl|txt))";
 
     /** Inline code, which may look like a link. */
     private static final Pattern CODE = Pattern.compile("`[^`\\n]+`");
@@ -94,18 +101,31 @@ class DocumentsTest {
                 .anyMatch(anchor::equals);
     }
 
-    /** Released programs print these addresses. AlertsTest checks those of the alerts. */
     @ParameterizedTest
-    @CsvSource({
-        "clusters.md,",
-        "injection.md,",
-        "install.md, #the-webhooks-certificate",
-        "network.md, #when-the-api-server-cannot-reach-the-webhook",
-        "redis-nodes.md,",
-        "upgrade.md, #uninstall"
-    })
-    void printedAddressLeadsToItsSection(String page, @Nullable String anchor) throws IOException {
-        assertThat(exists(DOCS.resolve(page), anchor)).isTrue();
+    @CsvFileSource(resources = "/released-links.txt", delimiter = ' ')
+    void linkThatAReleasePrintsLeadsToItsSection(String link) throws IOException {
+        var parts = MANUAL_LINK.matcher(link);
+
+        assertThat(parts.matches()).isTrue();
+        assertThat(exists(ROOT.resolve(parts.group(1)), parts.group(2))).isTrue();
+    }
+
+    /** Covers the links that alerts and messages print, and those in comments. */
+    @Test
+    void linksInTheCodeLeadToTheirSections() throws IOException {
+        var broken = new ArrayList<String>();
+        int links = 0;
+        for (var file : files(SOURCE_FILE)) {
+            var matcher = MANUAL_LINK.matcher(Files.readString(file, StandardCharsets.ISO_8859_1));
+            while (matcher.find()) {
+                links++;
+                if (!exists(ROOT.resolve(matcher.group(1)), matcher.group(2))) {
+                    broken.add(file + ": " + matcher.group());
+                }
+            }
+        }
+        assertThat(broken).isEmpty();
+        assertThat(links).isPositive();
     }
 
     @Test
@@ -134,8 +154,12 @@ class DocumentsTest {
     }
 
     private static List<Path> pages() throws IOException {
+        return files(".*\\.md");
+    }
+
+    private static List<Path> files(String pathPattern) throws IOException {
         try (Stream<Path> files = Files.walk(ROOT)) {
-            return files.filter(file -> file.toString().endsWith(".md"))
+            return files.filter(file -> file.toString().matches(pathPattern) && Files.isRegularFile(file))
                     .filter(file -> !file.toString().contains("/target/"))
                     .filter(file -> !file.toString().contains("/.git/"))
                     .filter(file -> !file.toString().contains("/node_modules/"))

@@ -37,7 +37,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
 @Tag("thorough")
 class MetricsTest {
 
-    private static final Path REFERENCE = Path.of("../docs/metrics.md");
+    private static final Path REFERENCE = Path.of("../docs/monitoring.md");
     private static final Pattern SAMPLE = Pattern.compile("([a-z_]+)(?:\\{(.*)})? (\\S+)");
     private static final Pattern LABEL = Pattern.compile("([a-z_]+)=\"");
 
@@ -174,7 +174,7 @@ class MetricsTest {
 
     private static List<List<String>> rows() throws Exception {
         List<List<String>> rows = Files.readString(REFERENCE)
-                .split("(?m)^## The operator$", -1)[1]
+                .split("(?m)^## Metrics of the operator$", -1)[1]
                 .lines()
                 .filter(line -> line.startsWith("| `"))
                 .map(line -> Arrays.stream(line.split("\\|", -1))

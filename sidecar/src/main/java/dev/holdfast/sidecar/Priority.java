@@ -22,7 +22,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Computes this pod's priority for one Leader lock, following the table in {@code docs/leader.md}. It also hands the
+ * Computes this pod's priority for one Leader lock, following the table in {@code docs/who-holds.md}. It also hands the
  * lock over to a waiting pod if the application has never requested the lock, or if Kubernetes cannot reach this pod.
  * And it tells the election when this pod is at fault, which limits how long a hand-over waits for its work.
  * Thread-safe, and never blocks.

@@ -23,7 +23,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Runs the five lines of docs/shards.md as they stand, beside real sidecars, through a rollout. */
+/** Runs the loop for shards of docs/plain-http.md as it stands, beside real sidecars, through a rollout. */
 @PostgresServer.Required
 @Tag("slice-shards")
 class ShardsPageTest {
@@ -114,7 +114,7 @@ class ShardsPageTest {
                 redis.set().nodes(),
                 Map.of("HOLDFAST_CONFIG", config.toString()),
                 List.of());
-        Matcher program = PROGRAM.matcher(Files.readString(Path.of("../../docs/shards.md")));
+        Matcher program = PROGRAM.matcher(Files.readString(Path.of("../../docs/plain-http.md")));
         assertThat(program.find()).isTrue();
         // With a trap, bash ends its present command before it stops.
         CommandLine loop = CommandLine.of("bash", "-c", "trap exit TERM\n" + program.group(1))

@@ -19,7 +19,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The decision on which pods of a lock get traffic, and which are marked as unreachable so that they yield the lock.
- * {@link #decide} implements the table "Where traffic goes" in {@code docs/how-it-works.md}. It keeps no state and
+ * {@link #decide} implements the table "Where traffic goes" in {@code docs/who-holds.md}. It keeps no state and
  * makes no remote calls.
  *
  * @param trafficTargets the pods that get the Service's traffic and the holder label

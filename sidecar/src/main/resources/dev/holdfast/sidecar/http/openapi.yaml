@@ -80,7 +80,7 @@ tags:
 
       | if a worker | then |
       |---|---|
-      | stops polling | Its validity is no longer extended. When `leaseDuration` plus `lockDelay` have passed since its last poll, another worker or another pod gets the lock with a new token. In a pod with [`WhenHeld`](jobs.md), the sidecar instead keeps the lock and the token for the pod's next worker. |
+      | stops polling | Its validity is no longer extended. When `leaseDuration` plus `lockDelay` have passed since its last poll, another worker or another pod gets the lock with a new token. In a pod with [`WhenHeld`](run.md#whenheld), the sidecar instead keeps the lock and the token for the pod's next worker. |
       | closes its connection without resigning | The sidecar assumes a crash. The first poll of a new worker in this pod ends the term, and the pod gets a new one with a greater token after `lockDelay`. That waits only for any validity that requests without `Holdfast-Worker` have got. Workers that were already waiting do not end the term. With `WhenHeld`, the new worker continues it with the same token. |
       | is the second worker of its pod to crash within ten minutes | The term ends when its validity has passed, and other pods get priority. This rule does not apply with `WhenHeld`. An exit does not count as a crash if the worker sent the line break of step 4 at least a second after its term began. |
       | exits or stops polling, and its pod has no other worker | The pod hands a Leader lock over once the term has ended and another pod is waiting. The pod gives up its shards even if no other pod is waiting. A later request without `Holdfast-Worker` can make the pod acquire shards again, but the pod then hands them back to the other pods, if there are any. |
@@ -1287,7 +1287,7 @@ components:
       properties:
         hasStandby:
           type: boolean
-          description: true if this pod holds the lock, and a pod with the [priority](leader.md#which-standby-takes-over) `works` or `degraded` waits for it.
+          description: true if this pod holds the lock, and a pod with the [priority](who-holds.md#priorities) `works` or `degraded` waits for it.
     Polls:
       type: object
       additionalProperties: true

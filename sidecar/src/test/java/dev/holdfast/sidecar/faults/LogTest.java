@@ -97,6 +97,7 @@ class LogTest {
     void everyLineHasTheDocumentedFields() throws Exception {
         Set<String> documented = Files.readString(REFERENCE)
                 .lines()
+                .takeWhile(line -> !line.startsWith("## Metrics"))
                 .filter(line -> line.startsWith("| `"))
                 .map(line -> line.split("`", -1)[1])
                 .filter(name -> name.equals(name.toLowerCase(java.util.Locale.ROOT)))

@@ -32,7 +32,7 @@ import org.junit.jupiter.api.Timeout;
 @Timeout(60)
 class MetricsTableTest {
 
-    private static final Path REFERENCE = Path.of("../docs/metrics.md");
+    private static final Path REFERENCE = Path.of("../docs/monitoring.md");
     private static final Duration LEASE = Duration.ofSeconds(2);
 
     /** Labels whose values depend on the installation. */
@@ -120,7 +120,8 @@ class MetricsTableTest {
     @Test
     void tableMatchesTheExportedMetrics() throws Exception {
         Map<String, String> documented = new TreeMap<>();
-        rows("Sidecars").forEach(row -> documented.put(row.get(0), row.get(1) + " " + words(row.get(2))));
+        rows("Metrics of the sidecars")
+                .forEach(row -> documented.put(row.get(0), row.get(1) + " " + words(row.get(2))));
         Map<String, String> actual = new TreeMap<>();
         exported.types().forEach((name, type) -> actual.put(name, type + " " + labels(name)));
 
@@ -129,7 +130,7 @@ class MetricsTableTest {
 
     @Test
     void everyMetricHasAMeaning() throws Exception {
-        for (List<String> row : rows("Sidecars")) {
+        for (List<String> row : rows("Metrics of the sidecars")) {
             assertThat(row).as(row.getFirst()).hasSize(4);
             assertThat(row.get(3)).as("meaning of %s", row.getFirst()).isNotEmpty();
         }

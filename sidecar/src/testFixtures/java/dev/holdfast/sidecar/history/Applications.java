@@ -22,7 +22,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.LockSupport;
 
 /**
- * Applications in each pod, which follow the rules in {@code docs/applications.md}. Like real applications, they may
+ * Applications in each pod, which follow the rules in {@code docs/plain-http.md}. Like real applications, they may
  * pause, stop, die or hang up at any moment.
  */
 final class Applications implements AutoCloseable {
