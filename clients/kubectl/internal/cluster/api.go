@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
+	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/client-go/rest"
@@ -76,14 +77,19 @@ func (a API) RereadPod(pod Pod) (Pod, error) {
 
 // PodEvent is a Kubernetes Event about a pod. Count increases when the event recurs.
 type PodEvent struct {
-	Metadata        struct{ UID string }
+	Metadata        struct{ UID, ResourceVersion string }
+	InvolvedObject  struct{ UID string }
 	Reason, Message string
 	Count           int
+	LastTimestamp   time.Time
 }
+
+// SidecarWarningFields is the field selector for the Events of type Warning about sidecars.
+const SidecarWarningFields = "type=Warning,involvedObject.fieldPath=spec.initContainers{" + SidecarName + "}"
 
 // SidecarWarnings lists the Events of type Warning about a pod's sidecar.
 func (a API) SidecarWarnings(pod Pod) ([]PodEvent, error) {
-	selector := "type=Warning,involvedObject.uid=" + pod.Metadata.UID + ",involvedObject.fieldPath=spec.initContainers{" + SidecarName + "}"
+	selector := SidecarWarningFields + ",involvedObject.uid=" + pod.Metadata.UID
 	return list[PodEvent](a.withCleanupGracePeriod(), coreAPIPath, Scope{Namespace: pod.Metadata.Namespace}, "events", listOptions{fields: selector})
 }
 

@@ -59,6 +59,9 @@ type Pod struct {
 		Conditions                               []Condition
 		InitContainerStatuses, ContainerStatuses []ContainerStatus
 	}
+	// SidecarProbeFailedAt is when the sidecar last failed its liveness probe, by the clock of its Kubernetes node.
+	// Only Events show that, so it is zero unless the caller has read them.
+	SidecarProbeFailedAt time.Time `json:"-"`
 }
 
 // Container is a container in a pod's spec.

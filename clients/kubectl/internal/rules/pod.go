@@ -39,6 +39,8 @@ const (
 	firstReportGracePeriod = 20 * time.Second
 	// statusUpdateGracePeriod is how long the operator may take to show a new holder in the lock's status.
 	statusUpdateGracePeriod = 10 * time.Second
+	// probeFailureLifetime is how long a failed liveness probe counts. A frozen sidecar fails one every 30 s.
+	probeFailureLifetime = 45 * time.Second
 	// exitCodePortInUse is the sidecar's exit code if one of its ports is already in use.
 	exitCodePortInUse = 3
 )
@@ -111,6 +113,8 @@ func (d podDiagnoser) diagnose() PodVerdict {
 		return brokenVerdict(fmt.Sprintf("its sidecar has ended with code %d", sidecar.Terminated.ExitCode), d.logsCommand(cluster.SidecarName))
 	case sidecar.Running == nil:
 		return d.startingOrBroken("its sidecar has not started", d.describePodCommand())
+	case pod.SidecarProbeFailedAt.After(sidecar.Running.StartedAt) && d.now.Sub(pod.SidecarProbeFailedAt) < probeFailureLifetime:
+		return brokenVerdict("its sidecar has just failed a liveness probe", d.describePodCommand())
 	case d.lock.IsMutex() && d.lock.Condition("Ready").Reason == cluster.NodeSetReplaced:
 		return d.markBrokenIfAppContainerFails(PodVerdict{State: PodWaiting, Why: "the lock's Redis nodes were replaced, so it may get no keys"})
 	case d.lock.IsMutex() && pod.LockCondition(d.lock.Metadata.Name).Reason == cluster.KeyStuck:

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"net/http"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -21,7 +22,8 @@ const (
 )
 
 // A snapshotSource caches the objects of one namespace, or of all, for one browser tab, and builds snapshots from them.
-// It watches locks and pods. It polls node sets and the operator's Lease when a lock changes, and every 15 seconds.
+// It watches locks, pods and the warnings about sidecars. It polls node sets and the operator's Lease when a lock
+// changes, and every 15 seconds.
 type snapshotSource struct {
 	api *apiClient
 	// namespace is empty for all namespaces.
@@ -36,6 +38,7 @@ type snapshotSource struct {
 	mutex                sync.Mutex
 	locks                objectCache[cluster.Lock]
 	pods                 objectCache[cluster.Pod]
+	sidecarWarnings      objectCache[cluster.PodEvent]
 	nodeSets             []cluster.NodeSet
 	operatorDownSince    time.Time
 	hasFinishedFirstPoll bool
@@ -56,6 +59,13 @@ func startSnapshotSource(ctx context.Context, get getStreamFunc, namespace, sele
 		api: f.api, target: listTarget{path: f.resourcePath("/api/v1", "pods"), labels: cluster.InjectLabel + "=true"},
 		metadata: func(pod cluster.Pod) cluster.Metadata { return pod.Metadata },
 		cache:    &f.pods, update: f.update,
+	}.run(ctx)
+	go watcher[cluster.PodEvent]{
+		api: f.api, target: listTarget{path: f.resourcePath("/api/v1", "events"), fields: cluster.SidecarWarningFields},
+		metadata: func(event cluster.PodEvent) cluster.Metadata {
+			return cluster.Metadata{UID: event.Metadata.UID, ResourceVersion: event.Metadata.ResourceVersion}
+		},
+		cache: &f.sidecarWarnings, update: f.update,
 	}.run(ctx)
 	go f.poll(ctx)
 	return f
@@ -159,7 +169,7 @@ func (f *snapshotSource) snapshot(waitForFirstPoll bool) snapshot {
 		return result
 	}
 	known := survey.Survey{NodeSets: f.nodeSets}
-	known.SetPods(slices.Collect(maps.Values(f.pods.byUID)))
+	known.SetPods(f.podsWithProbeFailures())
 	result.Locks = map[string]*lockView{}
 	for _, lock := range f.locks.byUID {
 		lockSnapshot := known.LockSnapshot(lock)
@@ -167,6 +177,20 @@ func (f *snapshotSource) snapshot(waitForFirstPoll bool) snapshot {
 		result.Locks[lock.String()] = newLockView(lockSnapshot, f.lastFreshSnapshotTime)
 	}
 	return result
+}
+
+// podsWithProbeFailures returns the pods, each with its sidecar's last failed liveness probe. Nothing else shows that a
+// sidecar without a term is frozen.
+func (f *snapshotSource) podsWithProbeFailures() []cluster.Pod {
+	pods := maps.Clone(f.pods.byUID)
+	for _, event := range f.sidecarWarnings.byUID {
+		pod, exists := pods[event.InvolvedObject.UID]
+		if exists && strings.HasPrefix(event.Message, "Liveness probe failed") && event.LastTimestamp.After(pod.SidecarProbeFailedAt) {
+			pod.SidecarProbeFailedAt = event.LastTimestamp
+			pods[pod.Metadata.UID] = pod
+		}
+	}
+	return slices.Collect(maps.Values(pods))
 }
 
 // warnings returns the messages that say what the snapshot lacks, or why it is stale.

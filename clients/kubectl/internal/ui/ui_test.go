@@ -21,6 +21,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"holdfast.dev/kubectl-holdfast/internal/cluster"
 )
 
 // fakeAPIServer serves canned lists. Its watches deliver no events, and stay open until their timeout.
@@ -128,6 +130,8 @@ func TestListsHaveTheServersSelectorsAndEndWithTheirTab(t *testing.T) {
 	api.collectSnapshots(t, "?namespace=exec&labelSelector=&fieldSelector=x&resourceVersion=1")
 	const watch = "&resourceVersion=7&timeoutSeconds=6&watch=true"
 	want := []string{
+		"/api/v1/namespaces/exec/events?allowWatchBookmarks=true&fieldSelector=" + cluster.SidecarWarningFields + watch,
+		"/api/v1/namespaces/exec/events?fieldSelector=" + cluster.SidecarWarningFields,
 		"/api/v1/namespaces/exec/pods?allowWatchBookmarks=true&labelSelector=holdfast.dev/inject=true" + watch,
 		"/api/v1/namespaces/exec/pods?labelSelector=holdfast.dev/inject=true",
 		"/apis/coordination.k8s.io/v1/leases?fieldSelector=metadata.name=holdfast-operator",

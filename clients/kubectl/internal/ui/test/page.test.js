@@ -70,7 +70,6 @@ test("locks that need a person come first, and each pod says why", async () => {
   await tab.shows(".needs-you .pods-of-lock td:nth-child(3)", Array(2).fill("its application does not answer GET :8080/healthz"));
   await tab.shows(".fine .turns td:nth-child(4)", ["still holds", "released", "vanished", "handed over"]);
   assert.deepEqual(await tab.each(".mark", "it.ariaLabel"), ["needs you", "fine", "idle"]);
-  assert.ok(!api.requests.includes("list events"), "the page needs no Events");
 });
 
 test("a lock that another cluster holds is fine, has a lane for each cluster, and marks no namesake", async () => {
@@ -260,6 +259,29 @@ test("each slot has a lane, and a Mutex lock has none", async () => {
   await tab.shows("code", ["kubectl holdfast keys orders -n shop"]);
 });
 
+test("a frozen sidecar of a Mutex lock is marked while it fails its liveness probe", async () => {
+  const pods = ["frozen", "restarted", "starting", "thawed"];
+  const objects = lockWithPods("shop/orders", { spec: { mode: "Mutex" }, pods });
+  const secondsAgo = (/** @type {number} */ seconds) => new Date(Date.now() - seconds * 1000).toISOString();
+  objects[2].status.initContainerStatuses = [{ name: "holdfast", state: { running: { startedAt: secondsAgo(1) } } }];
+  const failure = (/** @type {string} */ pod, /** @type {number} */ seconds, probe = "Liveness") => ({
+    kind: "Event",
+    metadata: { namespace: "shop", uid: `Event ${pod}` },
+    involvedObject: { uid: `Pod shop/${pod}` },
+    message: `${probe} probe failed: context deadline exceeded`,
+    lastTimestamp: secondsAgo(seconds),
+  });
+  await open([...objects, failure("restarted", 5), failure("starting", 5, "Startup"), failure("thawed", 50), failure("gone", 5)]);
+  await tab.shows(".pods-of-lock td:nth-child(3)", Array(4).fill("acquires keys on demand"));
+
+  api.put([failure("frozen", 0)]);
+
+  await tab.shows(".pods-of-lock td:nth-child(3)", [
+    ...Array(3).fill("acquires keys on demand"),
+    "its sidecar has just failed a liveness probe",
+  ]);
+});
+
 test("64 shards have one lane and a map, which marks those without an owner by sign and edge", async () => {
   await open(shardedLock("shop/orders", 64, ["gone", "a", "b"], [40, 41]));
 
@@ -313,7 +335,7 @@ test("300 locks show, follow a change, and can be narrowed down", async () => {
   await open(objects, "#last=day");
   await tab.shows("#groups button", ["3 need you", "297 fine", "0 idle"]);
   assert.equal((await tab.each("summary", "1")).length, 300);
-  await eventually(() => api.watches.size, 2);
+  await eventually(() => api.watches.size, 3);
 
   api.put(
     lockWithPods("travel/scheduler-us", { conditions: [{ type: "Ready", status: "False", message: "1 of 3 Redis nodes vote" }] }),
@@ -351,7 +373,7 @@ test("without the right to list pods, holders still show", async () => {
 test("a watch that ends is resumed, and after 410 the page lists again", async () => {
   const lists = () => api.requests.filter((request) => request === "list distributedlocks").length;
   await open(heldBy("a"));
-  await eventually(() => api.watches.size, 2);
+  await eventually(() => api.watches.size, 3);
   api.put(heldBy("b"));
   await tab.shows(".by", ["b"]);
 
@@ -388,7 +410,7 @@ test("the page says when its picture is old, and uses the server's clock", async
 
 test("the page is not live while the API server hangs, and catches up afterwards", async () => {
   await open(heldBy("a"));
-  await eventually(() => api.watches.size, 2);
+  await eventually(() => api.watches.size, 3);
 
   api.hangs = true;
   api.put(heldBy("b"));
@@ -412,7 +434,7 @@ test("after a restart of the plugin, the page says to open the new address, also
 
 test("a hidden tab has no watches, and catches up when it shows again", async () => {
   await open(heldBy("a"));
-  await eventually(() => api.watches.size, 2);
+  await eventually(() => api.watches.size, 3);
 
   const other = await browser.newTab();
   try {
@@ -424,7 +446,7 @@ test("a hidden tab has no watches, and catches up when it shows again", async ()
   }
 
   await tab.shows(".by", ["b"]);
-  await eventually(() => api.watches.size, 2);
+  await eventually(() => api.watches.size, 3);
 });
 
 test("the keyboard reaches everything, and the focus survives a change", async () => {
