@@ -24,7 +24,7 @@ final class BusyLoops {
         site.onRepair(() -> runUntil(Instant.EPOCH));
     }
 
-    /** Starts a pod with the loops and a request of 1400m beside each {@link ElectorApp}, until the site is repaired. */
+    /** Starts a pod with the loops and a request of 1350m beside each {@link ElectorApp}, until the site is repaired. */
     static void addNeighbors(Site site) {
         Kube kube = site.kube();
         kube.apply("""
@@ -42,7 +42,7 @@ final class BusyLoops {
                         - name: loops
                           image: %s
                           command: [bash, -c, '%s wait']
-                          resources: {requests: {cpu: 1400m}}
+                          resources: {requests: {cpu: 1350m}}
                           volumeMounts: [{name: shared, mountPath: /shared}]
                       volumes: [{name: shared, hostPath: {path: '%s'}}]
                 """.formatted(ElectorApp.NOT_THE_CONTROL_PLANE, Images.app(), SCRIPT, ElectorApp.SHARED_FOLDER));

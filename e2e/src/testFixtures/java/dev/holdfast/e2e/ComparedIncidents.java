@@ -178,7 +178,7 @@ final class ComparedIncidents {
                 Stream.of(busy, busyDeleted).flatMap(ComparedIncidents::inPairs), ofNeighbors.map(List::of));
     }
 
-    /** Only two applications with 850m fit on a machine with two cores. */
+    /** Only two applications with 800m fit on a machine with two cores. */
     private static Stream<List<Incident>> inPairs(Incident incident) {
         Incident busy = incident.withTraits(Trait.BUSY);
         Incident small = busy.named(incident.id() + "-10m", "the same, with a CPU request of 10m for the sidecar")

@@ -127,7 +127,7 @@ record ElectorApp(String name, Set<Trait> traits, Competitor competitor) impleme
                         Images.app(),
                         isBusy ? BusyLoops.SCRIPT : "",
                         competitor.flag(),
-                        isBusy ? "850m" : "100m",
+                        isBusy ? "800m" : "100m",
                         SHARED_FOLDER,
                         hangs ? "maxSurge: 1, maxUnavailable: 0" : "maxSurge: 0, maxUnavailable: 1",
                         hangs ? 500 : 0,

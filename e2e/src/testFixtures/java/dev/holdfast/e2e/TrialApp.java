@@ -31,7 +31,7 @@ sealed interface TrialApp permits ScriptApp, ElectorApp {
         RESOURCE_LIMITS,
         /** Has a readiness probe, and serves a caller through its lock's Service. Its gap is that of the responses. */
         SERVES_TRAFFIC,
-        /** Requests 850m, and has {@link BusyLoops}. */
+        /** Requests 800m, and has {@link BusyLoops}. */
         BUSY,
         /** Its sidecar requests 10m, as in an installation that began with an early version. */
         SMALL_SIDECAR_CPU_REQUEST,
