@@ -24,18 +24,20 @@ func TestCheckNamesTheChartsValuesIfObjectsOfTheClustersSetAreRefused(t *testing
 }
 
 func TestCheckNamesTheValuesThatANamespacesOwnSetLacks(t *testing.T) {
-	stored := object{"nodes": 3, "image": "valkey:8", "tls": "Off", "maxLeaseDuration": "1m", "scheduling": object{"spread": "Preferred"}}
 	const changed = `{"nodes":3,"image":"valkey:9","tls":"Enabled","podLabels":{"team":"a"},"podDisruptionBudget":false}`
 	for _, each := range []struct {
+		tls        string
 		values     string
 		generation int
 		lacks      string
 	}{
-		{`{"nodes":3}`, 1, ""},
-		{`{"tls":"Disabled","maxLeaseDuration":"60s","scheduling":{},"podDisruptionBudget":true}`, 1, ""},
-		{changed, 1, "clusterNodeSet.image, clusterNodeSet.podDisruptionBudget, clusterNodeSet.podLabels, clusterNodeSet.tls"},
-		{changed, 2, ""},
+		{"Enabled", `{"nodes":3}`, 1, ""},
+		{"Off", `{"nodes":3}`, 1, ""},
+		{"Off", `{"tls":"Disabled","maxLeaseDuration":"60s","scheduling":{},"podDisruptionBudget":true}`, 1, ""},
+		{"Off", changed, 1, "clusterNodeSet.image, clusterNodeSet.podDisruptionBudget, clusterNodeSet.podLabels, clusterNodeSet.tls"},
+		{"Off", changed, 2, ""},
 	} {
+		stored := object{"nodes": 3, "image": "valkey:8", "tls": each.tls, "maxLeaseDuration": "1m", "scheduling": object{"spread": "Preferred"}}
 		own := object{
 			"metadata": object{"namespace": "shop", "name": "own", "generation": each.generation, "labels": object{"holdfast.dev/nodes": "own"}},
 			"spec":     stored, "status": object{"conditions": []object{condition("Ready", "True", ""), condition("AllNodesVoting", "True", "")}},

@@ -1,11 +1,10 @@
-# Three Redis nodes that accept only TLS.
+# Three Redis nodes that accept only TLS, which is the default.
 apiVersion: holdfast.dev/v1alpha1
 kind: RedisNodeSet
 metadata:
   name: encrypted
 spec:
   nodes: 3
-  tls: Enabled
   maxLeaseDuration: 5s
 ---
 apiVersion: holdfast.dev/v1alpha1

@@ -46,7 +46,7 @@ func (s NodeSet) FieldsDifferingFrom(wanted NodeSet) []string {
 	differs := map[string]bool{
 		"image":               has.Image != cmp.Or(wants.Image, has.Image),
 		"nodes":               has.Nodes != cmp.Or(wants.Nodes, has.Nodes),
-		"tls":                 usesTLS(has.TLS) != usesTLS(wants.TLS),
+		"tls":                 usesTLS(has.TLS) != usesTLS(cmp.Or(wants.TLS, has.TLS)),
 		"storage":             (has.Storage == nil) != (wants.Storage == nil),
 		"maxLeaseDuration":    lease(has.MaxLeaseDuration) != lease(wants.MaxLeaseDuration),
 		"scheduling":          !reflect.DeepEqual(scheduling(has.Scheduling), scheduling(wants.Scheduling)),

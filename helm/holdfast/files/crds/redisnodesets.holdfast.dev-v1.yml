@@ -494,23 +494,25 @@ spec:
                 - message: "storage never changes; make a new node set"
                   rule: "self == oldSelf"
               tls:
-                default: "Disabled"
+                default: "Enabled"
                 description: "Whether connections to the Redis nodes use TLS: Enabled\
-                  \ or Disabled."
+                  \ or Disabled. A set with external ignores this field, and uses\
+                  \ external.tls. Never changes."
                 enum:
                 - "Disabled"
                 - "Enabled"
                 - "Off"
                 - "On"
                 type: "string"
-                x-kubernetes-validations:
-                - message: "tls never changes, because running pods could not reach\
-                    \ the Redis nodes; make a new node set"
-                  rule: "(self in ['Enabled', 'On']) == (oldSelf in ['Enabled', 'On'])"
             type: "object"
             x-kubernetes-validations:
             - message: "storage never changes; make a new node set"
               rule: "has(self.storage) == has(oldSelf.storage)"
+            - message: "tls never changes, because running pods could not reach the\
+                \ Redis nodes; write the set's current value, such as tls: Disabled,\
+                \ or make a new node set"
+              rule: "has(self.external) || !has(self.tls) || (self.tls in ['Enabled',\
+                \ 'On']) == (oldSelf.tls in ['Enabled', 'On'])"
             - message: "external cannot be added or removed; make a new node set"
               rule: "has(self.external) == has(oldSelf.external)"
             - message: "external Redis nodes bring their own storage; remove storage"

@@ -21,6 +21,12 @@ import org.jspecify.annotations.Nullable;
 @ValidationRule(
         value = "has(self.storage) == has(oldSelf.storage)",
         message = "storage never changes; make a new node set")
+// The API server also checks the spec's own default against this rule, and only there is tls absent.
+@ValidationRule(
+        value = "has(self.external) || !has(self.tls)"
+                + " || (self.tls in ['Enabled', 'On']) == (oldSelf.tls in ['Enabled', 'On'])",
+        message = "tls never changes, because running pods could not reach the Redis nodes; write the set's current"
+                + " value, such as tls: Disabled, or make a new node set")
 @ValidationRule(
         value = "has(self.external) == has(oldSelf.external)",
         message = "external cannot be added or removed; make a new node set")
@@ -90,12 +96,10 @@ public record RedisNodeSetSpec(
         @JsonPropertyDescription("Requests and limits of each Redis node's container.")
         Resources resources,
 
-        @JsonPropertyDescription(TLS_DESCRIPTION)
-        @Default("Disabled")
-        @ValidationRule(
-                value = "(self in ['Enabled', 'On']) == (oldSelf in ['Enabled', 'On'])",
-                message =
-                        "tls never changes, because running pods could not reach the Redis nodes; make a new node set")
+        // Every release has stored its default in each set, so another default changes no set that exists.
+        @JsonPropertyDescription(
+                TLS_DESCRIPTION + " A set with external ignores this field, and uses external.tls. Never changes.")
+        @Default("Enabled")
         Tls tls,
 
         @JsonPropertyDescription("Where Redis nodes may run.")
@@ -209,7 +213,7 @@ public record RedisNodeSetSpec(
         pods = pods == 0 ? PODS : pods;
         image = image == null ? DEFAULT_IMAGE : image;
         maxLeaseDuration = maxLeaseDuration == null ? DEFAULT_MAX_LEASE : maxLeaseDuration;
-        tls = Tls.normalize(tls);
+        tls = tls == null ? Tls.Enabled : Tls.normalize(tls);
         imagePullSecrets = imagePullSecrets == null ? List.of() : List.copyOf(imagePullSecrets);
         resources = resources == null ? Resources.NONE : resources;
         scheduling = scheduling == null ? Scheduling.NONE : scheduling;
@@ -236,7 +240,7 @@ public record RedisNodeSetSpec(
                 maxLeaseDuration,
                 null,
                 Resources.NONE,
-                Tls.Disabled,
+                Tls.Enabled,
                 Scheduling.NONE,
                 null,
                 Map.of(),

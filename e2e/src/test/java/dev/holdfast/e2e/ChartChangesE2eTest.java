@@ -116,7 +116,7 @@ class ChartChangesE2eTest {
         JsonNode wanted = with(ValueChanges.batches().getLast()).path("clusterNodeSet");
         JsonNode spec = eventually("the set own").ignoreExceptions().until(chart::ownNodeSet, JsonNode::isObject);
 
-        assertThat(spec.path("tls").asText()).isEqualTo("Enabled");
+        assertThat(spec.path("tls").asText()).isEqualTo("Disabled");
         for (String field : List.of(
                 "/image",
                 "/nodes",

@@ -47,6 +47,17 @@ class ReleasedValuesTest {
                 .hasSameSizeAs(RenderedChart.chart().manifests());
     }
 
+    /** The operator then keeps the setting of an existing set, whether or not Helm can look that set up. */
+    @ParameterizedTest
+    @MethodSource("defaults")
+    void chartPassesNoTlsSettingUnlessTheValuesHaveOne(Path values) {
+        assertThat(RenderedChart.chart(values)
+                        .manifest("Deployment", "holdfast-operator")
+                        .findValuesAsText("value"))
+                .anyMatch(value -> value.contains("\"nodes\":3"))
+                .noneMatch(value -> value.contains("\"tls\""));
+    }
+
     @Test
     void olderNamesMeanTheSame() {
         assertThat(RenderedChart.chart(Project.COMPATIBILITY.resolve("8c2a253/values-complete.yaml")))

@@ -64,6 +64,7 @@ class UpgradesE2eTest {
     private final ExternalRedis external;
     private final List<Workers> workloads;
     private final Workers paused;
+    private final Workers onNewerSet;
     private final HelmProgram helm;
     private Instant pausedSince = Instant.MAX;
 
@@ -81,6 +82,7 @@ class UpgradesE2eTest {
                 new Workers(shell, "ledger"),
                 new Workers(shell, "billing"));
         paused = new Workers(shell, "reports").withShards("rows", 2);
+        onNewerSet = new Workers(shell, "audit");
         helm = new HelmProgram(installation);
     }
 
@@ -201,6 +203,10 @@ class UpgradesE2eTest {
                         .at("/metadata/annotations/holdfast.dev~1upgraded")
                         .asText())
                 .isEqualTo("false");
+        assertThat(operator.resource("holdfast.dev/v1alpha1", "RedisNodeSet", "cluster")
+                        .at("/spec/tls")
+                        .asText())
+                .isEqualTo("Off");
         assertSuspended();
     }
 
@@ -252,6 +258,7 @@ class UpgradesE2eTest {
     @Order(5)
     void rollbackKeepsTheHoldersAndTheBoundsOfQuarantines() {
         Kube fresh = installation.namespace("bounds");
+        createSetWithTheNewDefaults();
         fresh.apply("""
                 apiVersion: holdfast.dev/v1alpha1
                 kind: DistributedLock
@@ -269,6 +276,41 @@ class UpgradesE2eTest {
         fresh.deleteNamespaceAsync();
     }
 
+    private void createSetWithTheNewDefaults() {
+        kube.apply(Images.substituteImages("""
+                apiVersion: holdfast.dev/v1alpha1
+                kind: RedisNodeSet
+                metadata: {name: newer}
+                spec:
+                  nodes: 1
+                  maxLeaseDuration: 10s
+                ---
+                apiVersion: holdfast.dev/v1alpha1
+                kind: DistributedLock
+                metadata: {name: audit}
+                spec: {nodeSet: newer, exposure: {service: {ports: [{port: 80}]}}}
+                """));
+        new RedisPods(kube, "newer").awaitVotes(1);
+    }
+
+    @Test
+    @Order(6)
+    void releasedSidecarsUseASetThatHasTlsByDefault() {
+        onNewerSet.apply(1);
+
+        onNewerSet.awaitHolderPublished(onNewerSet.holder());
+
+        assertThat(onNewerSet.pods()).singleElement().matches(older.runsIn());
+        assertThat(kube.resource("holdfast.dev/v1alpha1", "RedisNodeSet", "newer")
+                        .at("/spec/tls")
+                        .asText())
+                .isEqualTo("Enabled");
+        onNewerSet.apply(0);
+        await("the end of its pod")
+                .atMost(PATIENCE)
+                .until(() -> kube.pods("app", "audit").isEmpty());
+    }
+
     private JsonNode bounds() {
         return operator.resource("v1", "Secret", "holdfast-cluster-nodes").at("/data/lease-bounds");
     }
@@ -283,7 +325,7 @@ class UpgradesE2eTest {
     }
 
     @Test
-    @Order(6)
+    @Order(7)
     void pausedLocksHadNoWorkerAndResumeAfterTheRollback() {
         assertSuspended();
         Instant resumed = Instant.now();
@@ -322,7 +364,7 @@ class UpgradesE2eTest {
     }
 
     @Test
-    @Order(7)
+    @Order(8)
     @Tag("slice-upgrades")
     void olderOperatorShowsTheHoldersOfBothVersions() {
         assertWorkGoesOn("hand-overs in both directions", () -> {
@@ -332,7 +374,7 @@ class UpgradesE2eTest {
     }
 
     @Test
-    @Order(8)
+    @Order(9)
     @Tag("slice-upgrades")
     void secondUpgradeKeepsTheHolders() {
         assertHoldersStay("helm upgrade again", this::upgrade);
@@ -340,7 +382,7 @@ class UpgradesE2eTest {
 
     /** If the operator took the empty nodes for new ones, they would vote while their old leases are still valid. */
     @Test
-    @Order(9)
+    @Order(10)
     @Tag("slice-upgrades")
     void nodesThatAllLoseTheirMemoryWaitForTheOldLeases() {
         Instant began = Instant.now();
@@ -364,7 +406,7 @@ class UpgradesE2eTest {
     }
 
     @Test
-    @Order(10)
+    @Order(11)
     @Tag("slice-upgrades")
     @EnabledIf(value = "dev.holdfast.e2e.Plugin#canBeBuilt", disabledReason = "needs Go 1.27 or later on the PATH")
     void pluginUpgradesTheReleasedSidecarsAndRollsAllBack(@TempDir Path scratch) {

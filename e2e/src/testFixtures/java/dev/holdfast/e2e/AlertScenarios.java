@@ -62,7 +62,7 @@ final class AlertScenarios {
     /** Returns {@link #CHART_VALUES} with a change of an immutable field of the cluster's Redis. */
     static Map<String, String> refusedValues() {
         var values = new HashMap<>(CHART_VALUES);
-        values.put("clusterNodeSet.tls", "Enabled");
+        values.put("clusterNodeSet.tls", "Disabled");
         return values;
     }
 
@@ -278,7 +278,10 @@ final class AlertScenarios {
                                 .formatted(Images.redis().orElseThrow())));
     }
 
-    /** An application uses nine tenths of the connections of one Redis node, which leaves enough for the other scenarios. */
+    /**
+     * An application uses nine tenths of the connections of one Redis node, which leaves enough for the other scenarios.
+     * Redis counts a connection before its TLS handshake.
+     */
     private static AlertScenario leakedConnections() {
         return AlertScenario.of("connections", "HoldfastNodesExhausted")
                 .given(it -> {
@@ -287,19 +290,13 @@ final class AlertScenarios {
                 })
                 .when((it, _) -> {
                     it.awaitPod("app");
-                    String password = it.kubectl()
-                            .output(
-                                    "get",
-                                    "secret",
-                                    "holdfast-cluster",
-                                    "-ogo-template={{base64decode .data.password}}");
                     String node = it.kubectl(
                             "get rns cluster -ojsonpath={.status.nodes[0].address} --namespace=" + OPERATOR_NAMESPACE);
                     it.exec("app", """
                             bash -c 'for _ in {1..360}; do
-                              exec {redis}<>/dev/tcp/%s && printf "AUTH ns:%s %s\\r\\n" >&$redis
+                              exec {redis}<>/dev/tcp/%s
                             done; sleep infinity' >/dev/null 2>&1 &
-                            """.formatted(node.replace(':', '/'), it.name(), password));
+                            """.formatted(node.replace(':', '/')));
                 });
     }
 

@@ -266,7 +266,7 @@ final class ValueChanges {
     private static List<ValueChange> refused() {
         return List.of(
                 fault("clusterNodeSet.nodes", "1", "clusterNodeSet.nodes"),
-                fault("clusterNodeSet.tls", "Enabled", "clusterNodeSet.tls"),
+                fault("clusterNodeSet.tls", "Disabled", "clusterNodeSet.tls"),
                 fault("clusterNodeSet.maxLeaseDuration", "25s", "clusterNodeSet.maxLeaseDuration"),
                 fault("clusterNodeSet.storage.size", "2Gi", "clusterNodeSet.storage"),
                 fault("clusterNodeSet.storage.storageClassName", "slow", "clusterNodeSet.storage"),

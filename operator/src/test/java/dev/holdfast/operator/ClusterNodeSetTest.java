@@ -23,6 +23,8 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** How the chart's {@code clusterNodeSet} reaches the set {@code cluster}. Each {@link ReconcileLoops} is a new leader. */
 @Tag("slice-redis-nodes")
@@ -42,7 +44,7 @@ class ClusterNodeSetTest {
     void aRefusedValueIsReportedUntilItIsRevertedAndBlocksNoOtherValue() {
         assertThat(upgrade("{image: one}").getStatus()).isEqualTo("True");
 
-        Condition refused = upgrade("{image: two, tls: Enabled, nodes: 5}");
+        Condition refused = upgrade("{image: two, tls: Disabled, nodes: 5}");
 
         assertThat(refused.getStatus()).isEqualTo("False");
         assertThat(refused.getReason()).isEqualTo("ConfigurationRefused");
@@ -76,16 +78,33 @@ class ClusterNodeSetTest {
 
     @Test
     void aRefusedFieldKeepsItsValueAndAnAcceptedRemovalResetsIt() {
-        upgrade("{tls: Enabled, storage: {size: 1Gi}, podLabels: {team: a}, pods: 7}");
+        upgrade("{nodes: 5, storage: {size: 1Gi}, podLabels: {team: a}, pods: 7}");
 
         Condition refused = upgrade("{podLabels: {team: a b}}");
 
         assertThat(refused.getMessage())
-                .contains("clusterNodeSet.tls (", "clusterNodeSet.storage (", "clusterNodeSet.podLabels (");
-        assertThat(spec().tls()).isEqualTo(Tls.Enabled);
+                .contains("clusterNodeSet.nodes (", "clusterNodeSet.storage (", "clusterNodeSet.podLabels (");
+        assertThat(spec().nodes()).isEqualTo(5);
         assertThat(spec().storage()).isNotNull();
         assertThat(spec().podLabels()).isEqualTo(Map.of("team", "a"));
         assertThat(spec().pods()).isEqualTo(RedisNodeSetSpec.PODS);
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "'{}', Enabled",
+        "'{tls: Enabled}', Enabled",
+        "'{tls: Disabled}', Disabled",
+        "'{tls: \"Off\"}', Disabled"
+    })
+    void valuesWithoutTlsKeepTheSetting(String firstValues, Tls tls) {
+        upgrade(firstValues);
+
+        Condition condition = upgrade("{image: two}");
+
+        assertThat(condition.getReason()).isEqualTo("Applied");
+        assertThat(spec().image()).isEqualTo("two");
+        assertThat(spec().tls()).isEqualTo(tls);
     }
 
     @Test
@@ -109,7 +128,7 @@ class ClusterNodeSetTest {
     @Test
     void aRefusalWritesNoStatusKeepsLaterEditsAndEndsWithTheSet() {
         system.createNodeSet("cluster", "{}");
-        try (ReconcileLoops leader = leader("{image: one, tls: Enabled}")) {
+        try (ReconcileLoops leader = leader("{image: one, tls: Disabled}")) {
             leader.applyClusterNodeSet();
             assertThat(spec().image()).isEqualTo("one");
             assertThat(system.nodeSet("cluster").getStatus()).isNull();
@@ -121,7 +140,7 @@ class ClusterNodeSetTest {
             server.client().resource(system.nodeSet("cluster")).delete();
             leader.applyClusterNodeSet();
             leader.start();
-            assertThat(spec().tls()).isEqualTo(Tls.Enabled);
+            assertThat(spec().tls()).isEqualTo(Tls.Disabled);
             assertThat(awaitCondition().getStatus()).isEqualTo("True");
         }
     }

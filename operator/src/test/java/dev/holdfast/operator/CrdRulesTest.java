@@ -269,8 +269,8 @@ class CrdRulesTest {
                     nodes: 5                            | nodes never changes; make a new node set
                     maxLeaseDuration: 30s               | maxLeaseDuration never changes; make a new node set
                     storage: {size: 1Gi}                | storage never changes; make a new node set
-                    tls: Enabled                        | tls never changes
-                    tls: "On"                           | tls never changes
+                    tls: Disabled                       | tls never changes
+                    tls: "Off"                          | tls never changes
                     external: {endpoints: [a:1]}        | external cannot be added or removed; make a new node set
                     """)
     void fieldsThatSafetyDependsOnNeverChange(String spec, String message, KubernetesClient client) {

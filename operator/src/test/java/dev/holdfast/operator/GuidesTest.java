@@ -57,6 +57,9 @@ class GuidesTest {
             "False",
             "Normal",
             "Warning",
+            // values of a node set's field tls
+            "Disabled",
+            "Off",
             // the ClusterIP of a headless Service
             "None",
             // kinds and settings of workloads

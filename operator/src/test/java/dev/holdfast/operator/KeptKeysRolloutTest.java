@@ -13,6 +13,7 @@ import dev.holdfast.operator.nodeset.redis.RedisNodeClient;
 import dev.holdfast.redlock.redis.FaultProxy;
 import dev.holdfast.redlock.redis.NodeLogin;
 import dev.holdfast.redlock.redis.NodeSet;
+import dev.holdfast.redlock.redis.NodeSet.Endpoint;
 import io.fabric8.kubernetes.api.model.Pod;
 import io.fabric8.kubernetes.api.model.Secret;
 import io.javaoperatorsdk.operator.api.monitoring.Metrics;
@@ -42,8 +43,9 @@ class KeptKeysRolloutTest {
         String first = nodes.getFirst();
         try (ClusterRedis redis = new ClusterRedis(server.client(), namespace.name());
                 FaultProxy toFirst = new FaultProxy(redis.endpoint(first + '.'));
-                RedisNodeClient client = new RedisNodeClient(
-                        address -> address.startsWith(first) ? toFirst.endpoint() : redis.endpoint(address))) {
+                RedisNodeClient client = new RedisNodeClient(address -> address.startsWith(first)
+                        ? new Endpoint("localhost", toFirst.endpoint().port())
+                        : redis.endpoint(address))) {
             NodeSet set;
             try (ReconcileLoops _ = startOperator(server, namespace, client)) {
                 // Given

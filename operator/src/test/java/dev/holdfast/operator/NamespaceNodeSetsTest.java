@@ -1,6 +1,7 @@
 package dev.holdfast.operator;
 
 import static dev.holdfast.operator.TestNamespace.AWAIT_TIMEOUT;
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -145,7 +146,9 @@ class NamespaceNodeSetsTest {
                 answer.nodes().maxLeaseDuration(),
                 answer.nodes().durable(),
                 true,
-                new Security(() -> Optional.of(credentials(namespace)), Optional.empty()));
+                new Security(
+                        () -> Optional.of(credentials(namespace)),
+                        Optional.of(() -> authorities(namespace).getBytes(UTF_8))));
         return nodes.open("pod");
     }
 
@@ -425,7 +428,7 @@ class NamespaceNodeSetsTest {
                                 SecretStore.decodedValue(
                                         Objects.requireNonNull(operator.secret("holdfast-cluster-nodes")),
                                         "operator-password"))),
-                        Optional.empty()));
+                        Optional.of(() -> authorities(shop).getBytes(UTF_8))));
 
         operator.awaitNodeSet("cluster", "AllNodesVoting", "AllVote");
         assertThat(new SharedNodes(nodes).delete(uid)).hasSize(3).allMatch(Outcome.Done.class::isInstance);
@@ -548,9 +551,6 @@ class NamespaceNodeSetsTest {
 
     @Test
     void aCaThatANamespaceAddsIsNotTrusted() throws Exception {
-        stop();
-        spec = Map.of("maxLeaseDuration", "1s", "tls", "On");
-        start(server);
         provide(shop);
         provide(bank);
         String authorities = authorities(bank);

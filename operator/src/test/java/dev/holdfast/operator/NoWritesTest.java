@@ -86,8 +86,8 @@ class NoWritesTest {
                 "{nodes: 1, scheduling: {spread: Required, nodeSelector: {disk: ssd}, tolerations: [{operator: Exists},"
                         + " {key: a, value: b, effect: NoSchedule}, {key: c, operator: Exists, effect: NoExecute,"
                         + " tolerationSeconds: 60}]}}",
-                "TLS",
-                "{nodes: 1, tls: 'On'}",
+                "no TLS",
+                "{nodes: 1, tls: 'Off'}",
                 "external nodes",
                 "{external: {endpoints: ['redis-0:6379'], credentialsSecret: login, tls: 'On'}}",
                 "an image of its own and another bound",

@@ -12,6 +12,8 @@ import dev.holdfast.sidecar.config.SidecarConfig;
 import io.fabric8.kubernetes.api.model.PodTemplateSpec;
 import io.fabric8.kubernetes.api.model.apps.StatefulSet;
 import io.fabric8.kubernetes.api.model.policy.v1.PodDisruptionBudget;
+import io.fabric8.kubernetes.client.dsl.base.PatchContext;
+import io.fabric8.kubernetes.client.dsl.base.PatchType;
 import io.fabric8.kubernetes.client.utils.Serialization;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -19,6 +21,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.stream.Collectors;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -69,6 +72,41 @@ class NodeSetsTest {
         assertThat(nodesInFile().addresses()).isEqualTo(addresses);
     }
 
+    @Test
+    void onlyNewNodesWithTlsGetMemoryForIt() {
+        namespace.createNodeSet("encrypted", "{nodes: 1}");
+        namespace.createNodeSet("plain", "{nodes: 1, tls: Disabled}");
+        namespace.createNodeSet("older", "{nodes: 1, resources: {limits: {memory: 128Mi}}}");
+        await().atMost(AWAIT_TIMEOUT).until(() -> memoryLimits().size() == 3);
+
+        server.client()
+                .resource(namespace.nodeSet("older"))
+                .patch(
+                        PatchContext.of(PatchType.JSON_MERGE),
+                        "{\"spec\": {\"resources\": null, \"podLabels\": {\"seen\": \"a\"}}}");
+
+        await().atMost(AWAIT_TIMEOUT)
+                .until(() -> namespace.list(StatefulSet.class).stream()
+                        .anyMatch(node -> node.getMetadata().getLabels().containsKey("seen")));
+        assertThat(memoryLimits())
+                .isEqualTo(Map.of(
+                        "holdfast-encrypted-0", "238Mi", "holdfast-plain-0", "128Mi", "holdfast-older-0", "128Mi"));
+    }
+
+    private Map<String, String> memoryLimits() {
+        return namespace.list(StatefulSet.class).stream()
+                .collect(Collectors.toMap(
+                        node -> node.getMetadata().getName(),
+                        node -> String.valueOf(node.getSpec()
+                                .getTemplate()
+                                .getSpec()
+                                .getContainers()
+                                .getFirst()
+                                .getResources()
+                                .getLimits()
+                                .get("memory"))));
+    }
+
     private String clusterIp(int slot) {
         return server.client()
                 .services()
@@ -110,7 +148,7 @@ class NodeSetsTest {
         }
         assertThat(Objects.requireNonNull(namespace.secret("holdfast-default-credentials"))
                         .getData())
-                .containsOnlyKeys("username", "password");
+                .containsOnlyKeys("username", "password", "ca.crt");
         assertThat(server.client()
                         .policy()
                         .v1()
@@ -211,7 +249,7 @@ class NodeSetsTest {
                          "appHealth": {"path": "/healthz", "port": 8080, "period": "2s", "failureThreshold": 3},
                          "idleUntil": "Asked",
                          "nodeSet": {"name": "default", "uid": "%2$s", "maxLeaseDuration": "1m", "durable": false,
-                           "tls": false, "functions": false, "nodes": ["holdfast-default-0.%1$s.svc:6379",
+                           "tls": true, "functions": false, "nodes": ["holdfast-default-0.%1$s.svc:6379",
                              "holdfast-default-1.%1$s.svc:6379", "holdfast-default-2.%1$s.svc:6379"],
                            "clusterIPs": {"holdfast-default-0.%1$s.svc": "%3$s", "holdfast-default-1.%1$s.svc": "%4$s",
                              "holdfast-default-2.%1$s.svc": "%5$s"}}}

@@ -74,7 +74,9 @@ class NodeUsersTest {
     }
 
     private static boolean accepts(RedisNodeClient nodes, TestNamespace namespace, String password) {
-        return nodes.inspect(namespace.nodeSet("default"), new NodeClient.Credentials("holdfast", password, ""))
+        String authority = SecretStore.decodedValue(
+                Objects.requireNonNull(namespace.secret("holdfast-default-credentials")), "ca.crt");
+        return nodes.inspect(namespace.nodeSet("default"), new NodeClient.Credentials("holdfast", password, authority))
                         .nodes()
                         .getFirst()
                         .state()

@@ -81,8 +81,8 @@ class OpenShiftTest {
 
     private List<PodSpec> redisNodes() {
         try (TestReconcileLoops _ = TestReconcileLoops.start(server, namespace)) {
-            namespace.createNodeSet("plain", "{}");
-            namespace.createNodeSet("encrypted", "{tls: 'On'}");
+            namespace.createNodeSet("plain", "{tls: Disabled}");
+            namespace.createNodeSet("encrypted", "{}");
             await().atMost(AWAIT_TIMEOUT)
                     .until(() -> namespace.list(StatefulSet.class).size() == 6);
         }

@@ -232,8 +232,14 @@ class SharedOutagesTest {
         NodeSet told = a.nodes("payments");
         // Reads the Secret only once. Otherwise the operator could close connections faster than they are opened.
         Optional<Credentials> password = told.security().credentials().get();
+        byte[] authority = told.security().certificateAuthority().orElseThrow().get();
         NodeSet ofA = NodeSet.managed(
-                "cluster", told.uid(), told.nodes(), LEASE, false, new Security(() -> password, Optional.empty()));
+                "cluster",
+                told.uid(),
+                told.nodes(),
+                LEASE,
+                false,
+                new Security(() -> password, Optional.of(() -> authority)));
         List<NodeLogin> leaked = new ArrayList<>();
 
         try {
@@ -310,7 +316,8 @@ class SharedOutagesTest {
         NodeSet set = b.nodes("payments");
         Secret record = Objects.requireNonNull(cluster.operatorNamespace.secret(SharedInstallation.USERS_SECRET));
         Credentials operator = new Credentials("operator", SecretStore.decodedValue(record, "operator-password"));
-        Security security = new Security(() -> Optional.of(operator), Optional.empty());
+        Security security =
+                new Security(() -> Optional.of(operator), set.security().certificateAuthority());
         return NodeSet.managed("cluster", "any", set.nodes(), LEASE, false, security);
     }
 

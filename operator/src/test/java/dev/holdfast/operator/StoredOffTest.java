@@ -16,7 +16,6 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
-import java.util.Map;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -29,6 +28,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 /**
  * Up to format 7, the CRDs stored {@code "Off"} as the default of {@code tls} and {@code readinessGate}. They have the
  * same values and rules as today's, so this test changes only the defaults to upgrade and to roll back.
+ * {@link TlsUpgradeTest} has the cases that the API server refuses.
  */
 @ExtendWith(RealApiServer.class)
 @Tag("slice-redis-nodes")
@@ -62,21 +62,19 @@ class StoredOffTest {
     @AfterEach
     void stop() throws IOException {
         loops.close();
-        setDefaults("Disabled");
+        setDefaults("Enabled", "Disabled");
     }
 
     @ParameterizedTest
     @CsvSource({
-        "apply, false, Off",
-        "apply --server-side, false, Off",
-        "replace, false, Disabled",
-        "apply, true, Off",
-        "apply --server-side, true, Off",
-        "replace, true, Off"
+        "apply, false",
+        "apply --server-side, false",
+        "apply, true",
+        "apply --server-side, true",
+        "replace, true"
     })
-    void oldManifestChangesNeitherRedisPodsNorTheLocksFile(String command, boolean spellsOff, String afterUpgrade)
-            throws IOException {
-        setDefaults("Off");
+    void oldManifestChangesNeitherRedisPodsNorTheLocksFile(String command, boolean spellsOff) throws IOException {
+        setDefaults("Off", "Off");
         Files.writeString(
                 manifest,
                 spellsOff ? MANIFEST.formatted("tls: 'Off'", "readinessGate: 'Off'") : MANIFEST.formatted("", ""));
@@ -94,14 +92,14 @@ class StoredOffTest {
         List<Object> before = redisNodesAndFile();
         assertThat(storedSpellings()).containsExactly("Off", "Off");
 
-        setDefaults("Disabled");
+        setDefaults("Enabled", "Disabled");
         send(command);
 
-        assertThat(storedSpellings()).containsExactly(afterUpgrade, afterUpgrade);
+        assertThat(storedSpellings()).containsExactly("Off", "Off");
         awaitReconciliation();
         assertThat(redisNodesAndFile()).isEqualTo(before);
 
-        setDefaults("Off");
+        setDefaults("Off", "Off");
         send(command);
 
         assertThat(storedSpellings()).containsExactly("Off", "Off");
@@ -149,25 +147,26 @@ class StoredOffTest {
                 file());
     }
 
-    private void setDefaults(String value) throws IOException {
-        Map.of(
-                        "redisnodesets", List.of("tls"),
-                        "distributedlocks", List.of("exposure/properties/readinessGate"))
-                .forEach((plural, fields) -> fields.forEach(field -> server.client()
-                        .apiextensions()
-                        .v1()
-                        .customResourceDefinitions()
-                        .withName(plural + ".holdfast.dev")
-                        .patch(PatchContext.of(PatchType.JSON), """
-                                [{"op": "replace", "value": "%s",
-                                  "path": "/spec/versions/0/schema/openAPIV3Schema/properties/spec/properties/%s/default"}]
-                                """.formatted(value, field))));
+    private void setDefaults(String tls, String readinessGate) throws IOException {
+        setDefault("redisnodesets", "tls", tls);
+        setDefault("distributedlocks", "exposure/properties/readinessGate", readinessGate);
         Path probe = Files.writeString(
                 manifest.resolveSibling("probe.yaml"),
                 MANIFEST.formatted("", "").replace("{name: ", "{name: probe-"));
         await().atMost(AWAIT_TIMEOUT)
                 .untilAsserted(() -> assertThat(kubectl("create --dry-run=server -o jsonpath={.spec} -f " + probe))
-                        .contains('"' + value + '"')
-                        .doesNotContain(value.equals("Off") ? "\"Disabled\"" : "\"Off\""));
+                        .contains("\"tls\":\"" + tls + '"', "\"readinessGate\":\"" + readinessGate + '"'));
+    }
+
+    private void setDefault(String plural, String field, String value) {
+        server.client()
+                .apiextensions()
+                .v1()
+                .customResourceDefinitions()
+                .withName(plural + ".holdfast.dev")
+                .patch(PatchContext.of(PatchType.JSON), """
+                        [{"op": "replace", "value": "%s",
+                          "path": "/spec/versions/0/schema/openAPIV3Schema/properties/spec/properties/%s/default"}]
+                        """.formatted(value, field));
     }
 }

@@ -52,6 +52,8 @@ final class ClusterNodeSetApplier {
     private static final Set<String> IMMUTABLE_FIELDS =
             Set.of("nodes", "tls", "maxLeaseDuration", "storage", "external");
 
+    private static final Set<String> TLS_DISABLED_SPELLINGS = Set.of("Disabled", "Off");
+
     /** The HTTP status codes with which validation and admission reject an object. */
     private static final Set<Integer> REJECTION_STATUS_CODES = Set.of(400, 403, 422);
 
@@ -147,13 +149,15 @@ final class ClusterNodeSetApplier {
                         .equals(specHash)) {
             return new ApplyResult(existing.getMetadata().getUid(), ConfiguredCondition.ACCEPTED);
         }
+        Map<String, Object> wanted = specFor(existing);
         String refusal;
         try {
-            return new ApplyResult(write(null, spec, specHash).getMetadata().getUid(), ConfiguredCondition.ACCEPTED);
+            return new ApplyResult(
+                    write(existing, wanted, specHash).getMetadata().getUid(), ConfiguredCondition.ACCEPTED);
         } catch (KubernetesClientException e) {
             refusal = rejectionReasonOrThrow(e);
         }
-        FieldValidation fieldValidation = validateEachField(existing);
+        FieldValidation fieldValidation = validateEachField(existing, wanted);
         boolean isPartial = !fieldValidation.rejectionReasonsByField.isEmpty()
                 && (existing != null
                         || Collections.disjoint(fieldValidation.rejectionReasonsByField.keySet(), IMMUTABLE_FIELDS));
@@ -177,11 +181,27 @@ final class ClusterNodeSetApplier {
     }
 
     /**
+     * Returns the configured spec, in which a set without TLS keeps that setting unless the values name one. If an
+     * earlier apply has included {@code tls}, omitting it now would reset it to the default, which the API server refuses.
+     * A set with TLS is left to that default, because the last release's operator could not omit the field again.
+     */
+    private Map<String, Object> specFor(@Nullable GenericKubernetesResource existing) {
+        Map<String, Object> wanted = new TreeMap<>(spec);
+        if (existing != null
+                && existing.get("spec", "tls") instanceof String stored
+                && TLS_DISABLED_SPELLINGS.contains(stored)) {
+            wanted.putIfAbsent("tls", stored);
+        }
+        return wanted;
+    }
+
+    /**
      * Finds the rejected fields with one dry run per changed field. A rejected field keeps its stored value in the
      * accepted spec, because a server-side apply would reset an omitted field. If the API server rejects even the
      * stored spec, no field is reported as rejected.
      */
-    private FieldValidation validateEachField(@Nullable GenericKubernetesResource existing) {
+    private FieldValidation validateEachField(
+            @Nullable GenericKubernetesResource existing, Map<String, Object> wanted) {
         Map<String, Object> acceptedSpec =
                 new TreeMap<>(existing == null ? Map.of() : existing.<Map<String, Object>>get("spec"));
         SortedMap<String, String> rejectionReasonsByField = new TreeMap<>();
@@ -190,10 +210,10 @@ final class ClusterNodeSetApplier {
         }
         // Include the stored fields, because removing a field from the chart's values is also a change.
         Set<String> fields = new TreeSet<>(acceptedSpec.keySet());
-        fields.addAll(spec.keySet());
+        fields.addAll(wanted.keySet());
         for (String field : fields) {
             Map<String, Object> changed = new TreeMap<>(acceptedSpec);
-            changed.compute(field, (_, _) -> spec.get(field));
+            changed.compute(field, (_, _) -> wanted.get(field));
             Optional<String> refusal = changed.equals(acceptedSpec) ? Optional.empty() : dryRun(existing, changed);
             if (refusal.isPresent()) {
                 rejectionReasonsByField.put(field, refusal.get());

@@ -1,9 +1,17 @@
 package dev.holdfast.operator.nodeset;
 
-import dev.holdfast.operator.api.SecretStore;
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+
 import dev.holdfast.operator.nodeset.managed.ConfiguredRedis;
+import dev.holdfast.operator.nodeset.redis.NodeClient;
+import dev.holdfast.operator.nodeset.redis.NodeFiles;
 import dev.holdfast.operator.nodeset.redis.RedisNodeClient;
+import dev.holdfast.redlock.redis.NodeLogin;
+import dev.holdfast.redlock.redis.NodeSet;
+import dev.holdfast.redlock.redis.NodeSet.Credentials;
 import dev.holdfast.redlock.redis.NodeSet.Endpoint;
+import dev.holdfast.redlock.redis.NodeSet.Security;
 import dev.holdfast.redlock.redis.RedisProcess;
 import io.fabric8.kubernetes.api.model.Secret;
 import io.fabric8.kubernetes.client.KubernetesClient;
@@ -14,15 +22,15 @@ import java.net.InetSocketAddress;
 import java.net.Socket;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.Base64;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
 import org.opentest4j.TestAbortedException;
-import redis.clients.jedis.DefaultJedisClientConfig;
-import redis.clients.jedis.Jedis;
 
 /** Runs the Redis servers of a node set. Like a kubelet, it gives them the files of their Secrets. */
 public final class ClusterRedis implements AutoCloseable {
@@ -111,18 +119,17 @@ public final class ClusterRedis implements AutoCloseable {
 
     /** Like a restarted container, which has the users of its old files again. */
     public void restoreOldUsers(String node) {
-        int port = endpoint(node + '.').port();
-        DefaultJedisClientConfig operator = DefaultJedisClientConfig.builder()
-                .user("operator")
-                .password(SecretStore.decodedValue(
-                        client.secrets()
-                                .inNamespace(namespace)
-                                .withName(node.substring(0, node.lastIndexOf('-')) + "-nodes")
-                                .get(),
-                        "operator-password"))
-                .build();
-        try (Jedis jedis = new Jedis("localhost", port, operator)) {
-            jedis.aclLoad();
+        NodeClient.Credentials operator = NodeFiles.credentials(client.secrets()
+                .inNamespace(namespace)
+                .withName(node.substring(0, node.lastIndexOf('-')) + "-nodes")
+                .require());
+        Security security = new Security(
+                () -> Optional.of(new Credentials(operator.user(), operator.password())),
+                Optional.of(() -> operator.certificateAuthority().getBytes(UTF_8)));
+        NodeSet set =
+                NodeSet.managed("any", "any", List.of(endpoint(node + '.')), Duration.ofSeconds(1), false, security);
+        try (NodeLogin login = new NodeLogin(set, 0)) {
+            assertThat(login.call("ACL", "LOAD")).isNotInstanceOf(Exception.class);
         }
     }
 

@@ -43,6 +43,7 @@ import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.function.Function;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
@@ -233,7 +234,7 @@ public final class NodeSetResources {
         pod.getVolumes().getFirst().getProjected().setSources(volumeProjections());
         configureScheduling(pod);
         spread.applyTo(pod, names.setName(), spec.nodes());
-        configureContainer(pod.getContainers().getFirst());
+        configureContainer(pod.getContainers().getFirst(), limits(node, existing));
         configureStorage(node, spec.storage(), existing);
         PodPlatformSettings.applyTo(node, existing);
         return node;
@@ -269,13 +270,29 @@ public final class NodeSetResources {
         return command;
     }
 
-    private void configureContainer(Container redis) {
+    /**
+     * Returns the limits of the Redis container. An existing node without the memory for TLS keeps its limit, so that an
+     * upgrade neither restarts it nor exceeds a quota.
+     */
+    private Map<String, Quantity> limits(StatefulSet node, Collection<StatefulSet> existing) {
+        Map<String, Quantity> withoutTls = RedisConfiguration.resourceLimits(spec);
+        boolean keepsLimit = existing.stream()
+                .filter(known ->
+                        known.getMetadata().getName().equals(node.getMetadata().getName()))
+                .flatMap(known -> known.getSpec().getTemplate().getSpec().getContainers().stream())
+                .map(Container::getResources)
+                .anyMatch(resources -> resources != null
+                        && Objects.equals(resources.getLimits().get("memory"), withoutTls.get("memory")));
+        return spec.tls() == Tls.Enabled && !keepsLimit ? RedisConfiguration.resourceLimitsWithTls(spec) : withoutTls;
+    }
+
+    private void configureContainer(Container redis, Map<String, Quantity> limits) {
         redis.setImage(spec.image());
         redis.setCommand(command(spec.storage() != null));
         ResourceRequirements resources = new ResourceRequirements();
         resources.setRequests(RedisConfiguration.mergeQuantities(
                 DEFAULT_RESOURCE_REQUESTS, spec.resources().requests()));
-        resources.setLimits(RedisConfiguration.resourceLimits(spec));
+        resources.setLimits(limits);
         redis.setResources(resources);
         if (spec.tls() == Tls.Enabled) {
             redis.getReadinessProbe().setPeriodSeconds(TLS_PROBE_PERIOD_SECONDS);

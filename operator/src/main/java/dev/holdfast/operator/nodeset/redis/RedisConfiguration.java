@@ -35,6 +35,8 @@ public final class RedisConfiguration {
      */
     private static final int CLIENT_PODS_PER_MEBIBYTE = 10;
 
+    private static final int TLS_CONNECTIONS_PER_MEBIBYTE = 20;
+
     /**
      * Connections to allow for each client pod. A sidecar uses one, but when it reconnects, Redis may not have noticed
      * yet that the old one is closed.
@@ -80,9 +82,22 @@ public final class RedisConfiguration {
                 "tls-protocols \"TLSv1.2 TLSv1.3\"");
     }
 
-    /** Returns the resource limits of the Redis container. */
+    /** Returns the resource limits of the Redis container, without the memory for TLS. */
     public static Map<String, Quantity> resourceLimits(RedisNodeSetSpec spec) {
-        String memory = BASE_MEMORY_MIB + spec.pods() / CLIENT_PODS_PER_MEBIBYTE + "Mi";
+        return resourceLimits(spec, 0);
+    }
+
+    /**
+     * Returns the resource limits of a Redis container with TLS. OpenSSL takes 50 kB for each connection, which Redis
+     * does not count toward {@code maxmemory}. Without room for that, a full Redis node would be killed instead of
+     * refusing writes.
+     */
+    public static Map<String, Quantity> resourceLimitsWithTls(RedisNodeSetSpec spec) {
+        return resourceLimits(spec, maxClients(spec) / TLS_CONNECTIONS_PER_MEBIBYTE);
+    }
+
+    private static Map<String, Quantity> resourceLimits(RedisNodeSetSpec spec, int extraMebibytes) {
+        String memory = BASE_MEMORY_MIB + spec.pods() / CLIENT_PODS_PER_MEBIBYTE + extraMebibytes + "Mi";
         return mergeQuantities(Map.of("memory", memory), spec.resources().limits());
     }
 
@@ -95,7 +110,7 @@ public final class RedisConfiguration {
     }
 
     /**
-     * Returns the {@code maxmemory} setting in bytes: three quarters of the container's limit, leaving the rest for
+     * Returns the {@code maxmemory} setting in bytes: three quarters of {@link #resourceLimits(RedisNodeSetSpec)}, leaving the rest for
      * memory that Redis does not count.
      */
     private static String maxMemory(RedisNodeSetSpec spec) {

@@ -6,6 +6,8 @@ import static org.assertj.core.api.Assumptions.assumeThat;
 import static org.awaitility.Awaitility.await;
 
 import dev.holdfast.crds.RedisNodeSetSpec;
+import dev.holdfast.operator.certificates.CertificateRenewal;
+import dev.holdfast.operator.certificates.CertificateRenewal.Purpose;
 import dev.holdfast.operator.nodeset.redis.NodeFiles;
 import dev.holdfast.operator.nodeset.redis.RedisConfiguration;
 import dev.holdfast.redlock.redis.Functions;
@@ -16,6 +18,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -28,6 +31,8 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import redis.clients.jedis.DefaultJedisClientConfig;
 import redis.clients.jedis.Jedis;
+import redis.clients.jedis.SslOptions;
+import redis.clients.jedis.SslVerifyMode;
 import redis.clients.jedis.exceptions.JedisException;
 import redis.clients.jedis.params.SetParams;
 
@@ -42,6 +47,10 @@ class NodeStorageTest {
     private static final String KEY = "lease";
     private static final String CONFIGURATION =
             RedisConfiguration.render(Serialization.unmarshal("storage: {size: 64Mi}", RedisNodeSetSpec.class));
+
+    private static final Map<String, String> CERTIFICATES = CertificateRenewal.renewIfDue(
+                    Purpose.NODES, Map.of(), "", List.of("localhost"), Instant.now())
+            .toSecretData();
 
     private Path redis6;
     private Path redis;
@@ -133,7 +142,11 @@ class NodeStorageTest {
 
     private static Map<String, byte[]> files(String configuration) {
         String users = NodeUser.file(new NodeFiles(PASSWORD, List.of(), "", Optional.empty()).allUsers());
-        return new HashMap<>(Map.of("redis.conf", configuration.getBytes(UTF_8), "users.acl", users.getBytes(UTF_8)));
+        Map<String, byte[]> files = new HashMap<>();
+        files.put("redis.conf", configuration.getBytes(UTF_8));
+        files.put("users.acl", users.getBytes(UTF_8));
+        CERTIFICATES.forEach((name, pem) -> files.put(name, pem.getBytes(UTF_8)));
+        return files;
     }
 
     private static void write(ConfiguredRedis node, String value) {
@@ -167,6 +180,9 @@ class NodeStorageTest {
                 node.port(),
                 DefaultJedisClientConfig.builder()
                         .serverDefaultProtocol()
+                        .sslOptions(SslOptions.builder()
+                                .sslVerifyMode(SslVerifyMode.INSECURE)
+                                .build())
                         .user("operator")
                         .password(PASSWORD)
                         .build());

@@ -198,13 +198,15 @@ class NodeTemplateTest {
         assertThat(node(spec, List.of(now))).isEqualTo(now);
     }
 
+    /** Builds a node of the recorded set {@code mem}, which has no TLS, with further fields. */
     private static StatefulSet node(String spec, List<StatefulSet> present) {
-        RedisNodeSet set = Serialization.unmarshal("""
+        RedisNodeSet set =
+                Serialization.unmarshal("""
                 apiVersion: holdfast.dev/v1alpha1
                 kind: RedisNodeSet
                 metadata: {name: mem, namespace: shop}
                 spec: %s
-                """.formatted(spec), RedisNodeSet.class);
+                """.formatted("{tls: 'Off', " + spec.substring(1)), RedisNodeSet.class);
         return new NodeSetResources(set, new NodeFiles("password", List.of(), "", Optional.empty()))
                 .statefulSets(false, present, _ -> SpreadRule.LEGACY_TOPOLOGY_SPREAD_PREFERRED)
                 .getFirst();
