@@ -83,3 +83,27 @@ webhooks:
     matchPolicy: Equivalent
     sideEffects: None
     timeoutSeconds: {{ max 5 .Values.webhook.timeoutSeconds }}
+  # Keeps a node set without TLS as it is. A switch from client-side to server-side apply drops the fields that the manifest
+  # lacks, so the API server fills in the default of tls, and would then refuse that as a change.
+  - name: keep-tls.holdfast.dev
+    {{- include "holdfast.webhook.call" . | nindent 4 }}
+    rules:
+      - apiGroups: [holdfast.dev]
+        apiVersions: [v1alpha1]
+        operations: [UPDATE]
+        resources: [redisnodesets]
+        scope: Namespaced
+    namespaceSelector:
+      {{- include "holdfast.webhook.namespaces" . | nindent 6 }}
+    matchConditions:
+      - name: turns-tls-on
+        expression: oldObject.spec.tls in ['Disabled', 'Off'] && object.spec.tls == 'Enabled'
+      # Whoever sends a value becomes a manager of its field, so a request for TLS never matches.
+      - name: nobody-sent-the-value
+        expression: >-
+          has(object.metadata.managedFields) &&
+          !object.metadata.managedFields.exists(entry, entry.?fieldsV1[?'f:spec'][?'f:tls'].hasValue())
+    failurePolicy: Fail
+    matchPolicy: Equivalent
+    sideEffects: None
+    timeoutSeconds: {{ max 5 .Values.webhook.timeoutSeconds }}

@@ -46,7 +46,7 @@ class ChartOwnNodesTest {
                 .at("/webhooks");
 
         assertThat(entries)
-                .hasSize(3)
+                .hasSize(4)
                 .allSatisfy(entry ->
                         assertThat(entry.at("/clientConfig/caBundle").asText()).isNotEmpty());
     }

@@ -60,7 +60,13 @@ class OwnNodesTest {
               serviceAccountName: default
               containers: [{name: app, image: app}]
             """;
-    private static final int TEAMS = 9;
+    private static final String SET = """
+            apiVersion: holdfast.dev/v1alpha1
+            kind: RedisNodeSet
+            metadata: {name: old}
+            spec: {nodes: 1%s}
+            """;
+    private static final int TEAMS = 11;
 
     private final ApiServer server;
     private final Path directory;
@@ -174,6 +180,30 @@ class OwnNodesTest {
                 assertThat(lock.getMetadata().getLabels()).as(command).containsEntry(PodContract.NODES_LABEL, "own");
             }
         }
+    }
+
+    /** The creator of a set is also the manager of its defaults, as if its manifest had named them. */
+    @ParameterizedTest
+    @CsvSource({"apply, Off", "apply --server-side, Disabled"})
+    void aSetWithoutTlsKeepsItsSettingInAServerSideApplyButRefusesARequestForTls(String create, String stored)
+            throws Exception {
+        TestNamespace team = unused.pop();
+        kubectl(team, SET.formatted(", tls: '" + stored + "'"), create.split(" ", -1));
+
+        // After a client-side apply, kubectl takes over the old fields first, and reports a refusal only as a warning.
+        assertThat(apply(team, SET.formatted(""), "--server-side")).doesNotContain("Warning");
+        apply(team, SET.formatted(", pods: 7"), "--server-side");
+
+        assertThat(kubectl(team, SET.formatted(""), "get", "-o=jsonpath={.spec.tls},{.spec.pods}"))
+                .isEqualTo(stored + ",7");
+        for (String command : List.of("apply", "apply --server-side --force-conflicts", "replace")) {
+            assertThatThrownBy(() -> kubectl(team, SET.formatted(", tls: Enabled"), command.split(" ", -1)), command)
+                    .hasMessageContaining("tls never changes");
+        }
+        // Without managedFields, the API server does not record who has sent a value.
+        String withoutManagers = "{\"metadata\": {\"managedFields\": [{}]}, \"spec\": {\"tls\": \"Enabled\"}}";
+        assertThatThrownBy(() -> kubectl(team, SET.formatted(""), "patch", "--type=merge", "-p", withoutManagers))
+                .hasMessageContaining("tls never changes");
     }
 
     @Test

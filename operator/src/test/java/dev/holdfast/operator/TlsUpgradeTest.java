@@ -97,7 +97,10 @@ class TlsUpgradeTest {
         assertThat(usesTls("new")).isTrue();
     }
 
-    /** A server-side apply after a client-side one also resets the fields that the manifest lacks. */
+    /**
+     * A server-side apply after a client-side one also resets the fields that the manifest lacks. This API server has no
+     * webhook, which would put the setting back; see {@link OwnNodesTest}.
+     */
     @ParameterizedTest
     @CsvSource({"create, replace", "apply, apply --server-side"})
     void aCommandThatResetsFieldsIsRefusedUntilTheManifestNamesTheSetting(String create, String command)

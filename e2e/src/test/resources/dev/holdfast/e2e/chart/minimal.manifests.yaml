@@ -638,3 +638,44 @@ webhooks:
     matchPolicy: Equivalent
     sideEffects: None
     timeoutSeconds: 5
+  # Keeps a node set without TLS as it is. A switch from client-side to server-side apply drops the fields that the manifest
+  # lacks, so the API server fills in the default of tls, and would then refuse that as a change.
+  - name: keep-tls.holdfast.dev
+    admissionReviewVersions: [v1]
+    clientConfig:
+      caBundle: LS0tLS1CRUdJTiBDRVJUSUZJQ0FURS0tLS0tCk1JSUJzekNDQVZtZ0F3SUJBZ0lVUTBaTFNFRk9WQ0JCSUZKRlFVd2dUMDVGSUFBQUFBQUFBREFLQmdncWhrak8KLS0tLS1FTkQgQ0VSVElGSUNBVEUtLS0tLQo=
+      service:
+        name: holdfast-webhook
+        namespace: holdfast-system
+        path: /mutate
+        port: 443
+    rules:
+      - apiGroups: [holdfast.dev]
+        apiVersions: [v1alpha1]
+        operations: [UPDATE]
+        resources: [redisnodesets]
+        scope: Namespaced
+    namespaceSelector:
+      matchExpressions:
+        - key: kubernetes.io/metadata.name
+          operator: NotIn
+          values:
+            - kube-system
+            - kube-node-lease
+            - holdfast-system
+        - key: kubernetes.io/metadata.name
+          operator: In
+          values:
+            - shop
+    matchConditions:
+      - name: turns-tls-on
+        expression: oldObject.spec.tls in ['Disabled', 'Off'] && object.spec.tls == 'Enabled'
+      # Whoever sends a value becomes a manager of its field, so a request for TLS never matches.
+      - name: nobody-sent-the-value
+        expression: >-
+          has(object.metadata.managedFields) &&
+          !object.metadata.managedFields.exists(entry, entry.?fieldsV1[?'f:spec'][?'f:tls'].hasValue())
+    failurePolicy: Fail
+    matchPolicy: Equivalent
+    sideEffects: None
+    timeoutSeconds: 5

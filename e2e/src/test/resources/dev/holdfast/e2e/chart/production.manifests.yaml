@@ -794,6 +794,47 @@ webhooks:
     matchPolicy: Equivalent
     sideEffects: None
     timeoutSeconds: 10
+  # Keeps a node set without TLS as it is. A switch from client-side to server-side apply drops the fields that the manifest
+  # lacks, so the API server fills in the default of tls, and would then refuse that as a change.
+  - name: keep-tls.holdfast.dev
+    admissionReviewVersions: [v1]
+    clientConfig:
+      service:
+        name: holdfast-webhook
+        namespace: holdfast-system
+        path: /mutate
+        port: 443
+    rules:
+      - apiGroups: [holdfast.dev]
+        apiVersions: [v1alpha1]
+        operations: [UPDATE]
+        resources: [redisnodesets]
+        scope: Namespaced
+    namespaceSelector:
+      matchExpressions:
+        - key: kubernetes.io/metadata.name
+          operator: NotIn
+          values:
+            - kube-system
+            - kube-node-lease
+            - holdfast-system
+        - key: kubernetes.io/metadata.name
+          operator: In
+          values:
+            - shop
+            - billing
+    matchConditions:
+      - name: turns-tls-on
+        expression: oldObject.spec.tls in ['Disabled', 'Off'] && object.spec.tls == 'Enabled'
+      # Whoever sends a value becomes a manager of its field, so a request for TLS never matches.
+      - name: nobody-sent-the-value
+        expression: >-
+          has(object.metadata.managedFields) &&
+          !object.metadata.managedFields.exists(entry, entry.?fieldsV1[?'f:spec'][?'f:tls'].hasValue())
+    failurePolicy: Fail
+    matchPolicy: Equivalent
+    sideEffects: None
+    timeoutSeconds: 10
 ---
 # Source: holdfast/templates/monitoring/podmonitors.yaml
 apiVersion: monitoring.coreos.com/v1

@@ -10,6 +10,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.json.JsonMapper;
 import dev.holdfast.contract.PodContract;
+import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.operator.api.Json;
 import dev.holdfast.operator.trimming.ProxyVariableSource;
 import dev.holdfast.operator.webhook.InjectionDecision.Deny;
@@ -37,7 +38,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Handles one AdmissionReview: parses the request, decides on a pod or a lock, and builds the response. Thread-safe.
+ * Handles one AdmissionReview: parses the request, decides on a pod, a lock or a node set, and builds the response.
+ * Thread-safe.
  */
 public final class AdmissionHandler {
     private static final Logger log = LoggerFactory.getLogger(AdmissionHandler.class);
@@ -110,6 +112,9 @@ public final class AdmissionHandler {
         if (binding.isPresent()) {
             return WebhookResponse.ok(respondWithLockBinding(uid, request, binding.get()));
         }
+        if (RedisNodeSet.KIND.equals(request.at("/kind/kind").asText())) {
+            return WebhookResponse.ok(respondWithStoredTls(uid, request));
+        }
         InjectionDecision injectionDecision = isNewPod(request) ? decide(request) : new Skip(Skip.Reason.NOT_A_NEW_POD);
         decisionCounter.accept(injectionDecision.decisionName(), injectionDecision.reasonName());
         return WebhookResponse.ok(
@@ -126,6 +131,24 @@ public final class AdmissionHandler {
                 .log("lock admission decided");
         var response = baseResponse(uid, true, LockBinding.DECISION_NAME + ' ' + binding.reasonName());
         addPatch(response, binding.patch(request.path("object")));
+        return toReviewJson(response);
+    }
+
+    /**
+     * Puts a node set's stored {@code tls} back. The webhook's match conditions select only updates in which the API
+     * server has replaced that value with the default.
+     */
+    private String respondWithStoredTls(String uid, JsonNode request) {
+        decisionCounter.accept("keep", "tls");
+        log.atInfo()
+                .addKeyValue("namespace", request.path("namespace").asText())
+                .addKeyValue("nodeSet", request.path("name").asText())
+                .addKeyValue("decision", "keep")
+                .addKeyValue("reason", "tls")
+                .log("node set admission decided");
+        var response = baseResponse(uid, true, "keep tls");
+        String stored = request.at("/oldObject/spec/tls").asText();
+        addPatch(response, List.of(new PatchOperation("/spec/tls", stored)));
         return toReviewJson(response);
     }
 

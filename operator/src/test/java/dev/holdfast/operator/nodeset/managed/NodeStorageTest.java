@@ -48,7 +48,7 @@ class NodeStorageTest {
     private static final String CONFIGURATION =
             RedisConfiguration.render(Serialization.unmarshal("storage: {size: 64Mi}", RedisNodeSetSpec.class));
 
-    private static final Map<String, String> CERTIFICATES = CertificateRenewal.renewIfDue(
+    private final Map<String, String> certificates = CertificateRenewal.renewIfDue(
                     Purpose.NODES, Map.of(), "", List.of("localhost"), Instant.now())
             .toSecretData();
 
@@ -140,12 +140,12 @@ class NodeStorageTest {
         }
     }
 
-    private static Map<String, byte[]> files(String configuration) {
+    private Map<String, byte[]> files(String configuration) {
         String users = NodeUser.file(new NodeFiles(PASSWORD, List.of(), "", Optional.empty()).allUsers());
         Map<String, byte[]> files = new HashMap<>();
         files.put("redis.conf", configuration.getBytes(UTF_8));
         files.put("users.acl", users.getBytes(UTF_8));
-        CERTIFICATES.forEach((name, pem) -> files.put(name, pem.getBytes(UTF_8)));
+        certificates.forEach((name, pem) -> files.put(name, pem.getBytes(UTF_8)));
         return files;
     }
 
