@@ -196,8 +196,8 @@ final class ValueChanges {
                         "lacks"),
                 row("webhook.failurePolicy", "Fail", webhooks("/failurePolicy"), "Fail"),
                 row("policies.injected.enabled", "false", RunningChart::podWithoutLabel, "created"),
-                // 28 MiB, and one for ten pods.
-                row("clusterNodeSet.pods", "1500", resources, "178Mi"),
+                // 28 MiB, one for ten pods, and one for twenty TLS connections.
+                row("clusterNodeSet.pods", "1500", resources, "338Mi"),
                 row("clusterNodeSet.trustWallClocks", "false", operatorVariable("HOLDFAST_TRUST_WALL_CLOCKS"), "false"),
                 row("clusterNodeSet.imagePullSecrets", "[for-redis]", redisPods("/spec/imagePullSecrets"), "for-redis"),
                 row("clusterNodeSet.resources.requests", "{cpu: 22m}", resources, "22m"),
