@@ -15,7 +15,8 @@ final class Contestants {
     final Contestant redissonRefusal = new RedissonSemaphore(MeasuredSidecar.HOLDERS);
     final Contestant etcd = new Etcd();
     final Contestant holdfast = new HoldfastLibrary();
-    final Contestant overHttp = new SidecarHttpContestant();
+    final Contestant overHttp = new SidecarHttpContestant("Holdfast's sidecar by HTTP", false);
+    final Contestant overHttpWithTls = new SidecarHttpContestant("Holdfast's sidecar by HTTP, TLS to Redis", true);
     final SidecarImage image;
     final BenchmarkCluster cluster;
     final Contestant redsync;

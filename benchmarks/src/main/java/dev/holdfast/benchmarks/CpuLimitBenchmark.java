@@ -106,8 +106,8 @@ record CpuLimitBenchmark(Contestants allContestants, Path home) implements Row {
         var set = SidecarInPod.createSet(testbed.redisPorts());
         var sidecars = new ArrayList<SidecarInPod.RunningSidecar>();
         for (var name : List.of("a", "b")) {
-            var pod =
-                    new SidecarInPod(allContestants.image, Files.createDirectory(folder.resolve(name)), set, apiServer);
+            var pod = new SidecarInPod(
+                    allContestants.image, Files.createDirectory(folder.resolve(name)), set, false, apiServer);
             for (var i = 1; i < elections; i++) {
                 pod.writeLockConfig(SidecarInPod.electionName(i), "Leader");
             }

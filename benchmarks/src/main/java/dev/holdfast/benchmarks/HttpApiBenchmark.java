@@ -13,18 +13,23 @@ import java.util.Locale;
  * Benchmark of acquire and release over the sidecar's HTTP API, compared with the lock library that applications would
  * otherwise use, or with the sidecar of the last release.
  */
-record HttpApiBenchmark(String name, Contestants allContestants, List<Contestant> contestants) implements Row {
+record HttpApiBenchmark(String name, Contestants allContestants, Contestant sidecar, List<Contestant> contestants)
+        implements Row {
     private static final int CALLERS = 64;
     private static final Duration ROUND_DURATION = Duration.ofMillis(500);
 
     static HttpApiBenchmark withPeers(Contestants all) {
-        return new HttpApiBenchmark("http", all, List.of(all.nodeRedlock, all.overHttp, all.nodeRedlockPipelining));
+        return new HttpApiBenchmark(
+                "http",
+                all,
+                all.overHttpWithTls,
+                List.of(all.nodeRedlock, all.overHttpWithTls, all.overHttp, all.nodeRedlockPipelining));
     }
 
     /** Ratios to a peer differ between processors, so only this row shows whether a version has become slower. */
     static HttpApiBenchmark withLastRelease(Contestants all, Path home) {
         return new HttpApiBenchmark(
-                "releases", all, List.of(all.nodeRedlock, all.overHttp, ReleasedSidecar.latest(home)));
+                "releases", all, all.overHttp, List.of(all.nodeRedlock, all.overHttp, ReleasedSidecar.latest(home)));
     }
 
     /** The results of one contestant in one round. */
@@ -52,20 +57,18 @@ record HttpApiBenchmark(String name, Contestants allContestants, List<Contestant
                     result.contestant().name(),
                     millis(statistics.medianRound()),
                     millis(statistics.p99()),
-                    Rounds.formatRatio(
-                            Result.ratio(allContestants.overHttp, result.contestant(), results, Sample::p50)),
+                    Rounds.formatRatio(Result.ratio(sidecar, result.contestant(), results, Sample::p50)),
                     formatRate(rates.get(rates.size() / 2)),
                     formatRate(rates.getFirst()) + "–" + formatRate(rates.getLast()),
-                    Rounds.formatRatio(
-                            Result.ratio(allContestants.overHttp, result.contestant(), results, Sample::rate))));
+                    Rounds.formatRatio(Result.ratio(sidecar, result.contestant(), results, Sample::rate))));
         }
         var verdicts = new ArrayList<Verdict>();
-        Result.ratio(allContestants.overHttp, allContestants.nodeRedlock, results, Sample::rate)
+        Result.ratio(sidecar, allContestants.nodeRedlock, results, Sample::rate)
                 .ifPresent(ratio -> verdicts.add(Target.MANY_CALLERS_BY_HTTP.evaluate(ratio)));
         if (contestants.getLast() instanceof ReleasedSidecar lastRelease) {
-            Result.ratio(allContestants.overHttp, lastRelease, results, Sample::p50)
+            Result.ratio(sidecar, lastRelease, results, Sample::p50)
                     .ifPresent(ratio -> verdicts.add(Target.TIME_AS_RELEASED.evaluate(ratio)));
-            Result.ratio(allContestants.overHttp, lastRelease, results, Sample::rate)
+            Result.ratio(sidecar, lastRelease, results, Sample::rate)
                     .ifPresent(ratio -> verdicts.add(Target.RATE_AS_RELEASED.evaluate(ratio)));
         }
         return new Section(
@@ -73,7 +76,8 @@ record HttpApiBenchmark(String name, Contestants allContestants, List<Contestant
                 rounds.measured() + " rounds of " + ROUND_DURATION.toMillis() + " ms with one caller and as long with "
                         + CALLERS
                         + ", in turn. The sidecar runs with the options of its image, without its archive. Its client is"
-                        + " one thread on plain sockets. A ratio is the median of each round's ratio.",
+                        + " one thread on plain sockets. Only a contestant whose name says so uses TLS. A ratio is the"
+                        + " median of each round's ratio, and Holdfast in it is the first of the sidecars.",
                 List.of(
                         "contestant",
                         "one caller, p50 ms",

@@ -107,6 +107,7 @@ record JvmTuningBenchmark(Contestants allContestants, SidecarImage image) implem
                         image,
                         Files.createTempDirectory(folder, "pod"),
                         SidecarInPod.createSet(testbed.redisPorts()),
+                        false,
                         apiServer);
                 pod.writeLockConfig(MeasuredSidecar.LOCK, "Mutex");
                 var sidecar = pod.start(testbed, variant.omittedOptions);

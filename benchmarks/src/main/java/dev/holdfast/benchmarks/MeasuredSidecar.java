@@ -14,6 +14,7 @@ import java.net.http.HttpResponse;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.List;
 import java.util.Map;
 import java.util.stream.Collectors;
 
@@ -29,27 +30,33 @@ record MeasuredSidecar(Process process, int port, Path directory) implements Aut
 
     /** Starts a sidecar, and waits until it serves. */
     static MeasuredSidecar start(Testbed testbed, String pod, Duration lease) throws IOException, InterruptedException {
-        return start(testbed, pod, lease, Map.of(LOCK, 1));
+        return start(testbed, pod, lease, Map.of(LOCK, 1), false);
+    }
+
+    /** Starts a sidecar that uses TLS to the Redis nodes. */
+    static MeasuredSidecar startWithTls(Testbed testbed, String pod, Duration lease)
+            throws IOException, InterruptedException {
+        return start(testbed, pod, lease, Map.of(LOCK, 1), true);
     }
 
     /** Starts a sidecar that also has the lock {@link #SEMAPHORE}, with {@link #HOLDERS} holders. */
     static MeasuredSidecar startWithSemaphore(Testbed testbed, String pod, Duration lease)
             throws IOException, InterruptedException {
-        return start(testbed, pod, lease, Map.of(LOCK, 1, SEMAPHORE, HOLDERS));
+        return start(testbed, pod, lease, Map.of(LOCK, 1, SEMAPHORE, HOLDERS), false);
     }
 
     private static MeasuredSidecar start(
-            Testbed testbed, String pod, Duration lease, Map<String, Integer> holdersByLock)
+            Testbed testbed, String pod, Duration lease, Map<String, Integer> holdersByLock, boolean usesTls)
             throws IOException, InterruptedException {
         var home = Path.of(System.getProperty("holdfast.benchmarks.home", "."));
         var options = Files.readString(home.resolve("../sidecar/src/image/java.args"));
-        return start(testbed, pod, lease, holdersByLock, options, Jdk.classPath());
+        return start(testbed, pod, lease, holdersByLock, usesTls, options, Jdk.classPath());
     }
 
     /** @param options the text of a version's {@code java.args} */
     static MeasuredSidecar start(Testbed testbed, String pod, Duration lease, String options, String classPath)
             throws IOException, InterruptedException {
-        return start(testbed, pod, lease, Map.of(LOCK, 1), options, classPath);
+        return start(testbed, pod, lease, Map.of(LOCK, 1), false, options, classPath);
     }
 
     private static MeasuredSidecar start(
@@ -57,15 +64,17 @@ record MeasuredSidecar(Process process, int port, Path directory) implements Aut
             String pod,
             Duration lease,
             Map<String, Integer> holdersByLock,
+            boolean usesTls,
             String options,
             String classPath)
             throws IOException, InterruptedException {
         var directory = Files.createTempDirectory("holdfast-benchmark");
         var locks = Files.createDirectories(directory.resolve("locks"));
+        var ports = usesTls ? RedisTls.enable(testbed.redisPorts(), directory) : testbed.redisPorts();
         for (var lock : holdersByLock.entrySet()) {
             Files.writeString(
                     locks.resolve(lock.getKey() + ".json"),
-                    configuration(testbed, lock.getKey(), lock.getValue(), lease));
+                    configuration(testbed, lock.getKey(), lock.getValue(), lease, ports, usesTls));
         }
         var port = FreePorts.pair();
         var process = CommandLine.java(options.lines()
@@ -83,14 +92,13 @@ record MeasuredSidecar(Process process, int port, Path directory) implements Aut
         return sidecar;
     }
 
-    private static String configuration(Testbed testbed, String lock, int holders, Duration lease) {
-        var nodes = testbed.redisPorts().stream()
-                .map(port -> "\"127.0.0.1:" + port + "\"")
-                .collect(Collectors.joining(","));
+    private static String configuration(
+            Testbed testbed, String lock, int holders, Duration lease, List<Integer> ports, boolean usesTls) {
+        var nodes = ports.stream().map(port -> "\"127.0.0.1:" + port + "\"").collect(Collectors.joining(","));
         return """
                 {"lock": "%s", "mode": "Mutex", "holders": %d, "leaseDuration": "%ds",
-                 "nodeSet": {"name": "benchmarks", "uid": "%s", "maxLeaseDuration": "60s", "nodes": [%s]}}
-                """.formatted(lock, holders, lease.toSeconds(), testbed.setUid(), nodes);
+                 "nodeSet": {"name": "benchmarks", "uid": "%s", "maxLeaseDuration": "60s", "nodes": [%s], "tls": %b}}
+                """.formatted(lock, holders, lease.toSeconds(), testbed.setUid(), nodes, usesTls);
     }
 
     /** The address of a path below the lock. */

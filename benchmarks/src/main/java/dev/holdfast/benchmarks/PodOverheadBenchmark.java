@@ -18,15 +18,18 @@ record PodOverheadBenchmark(Contestants allContestants) implements Row {
     private static final String LOCK_MANIFEST = """
             {apiVersion: holdfast.dev/v1alpha1, kind: DistributedLock, metadata: {name: %s}, spec: {mode: %s}}""";
 
-    /** Each lease is so short that the keys stay within the sidecar's limit without a release. */
+    /** Its argument is the lock. Each lease is so short that the keys stay within the sidecar's limit without a release. */
     private static final String LOAD_COMMAND = "timeout 40 curl -s -Z --parallel-immediate --parallel-max 256"
-            + " -d '{\"leaseDuration\":\"100ms\"}' \"$HOLDFAST_URL/v1/locks/keys/keys/[1-9000000]/acquire\" >/dev/null 2>&1; true";
+            + " -d '{\"leaseDuration\":\"100ms\"}' \"$HOLDFAST_URL/v1/locks/$1/keys/[1-9000000]/acquire\" >/dev/null 2>&1; true";
 
     private static final String INJECT_LABEL = "labels: {holdfast.dev/inject: 'true'}";
 
     private enum PodVariant {
         WITHOUT("without the label", "labels: {}"),
         WORKLOAD("with the label", INJECT_LABEL + ", annotations: {holdfast.dev/locks: leader}"),
+        WITHOUT_TLS(
+                "with the label, on a node set without TLS",
+                INJECT_LABEL + ", annotations: {holdfast.dev/locks: plain-leader}"),
         IMMEDIATELY(
                 "with `start: Immediately`",
                 INJECT_LABEL + ", annotations: {holdfast.dev/locks: leader, holdfast.dev/start: Immediately}"),
@@ -64,14 +67,22 @@ record PodOverheadBenchmark(Contestants allContestants) implements Row {
             kubectl.create(LOCK_MANIFEST.formatted("leader", "Leader"));
             kubectl.create(LOCK_MANIFEST.formatted("free", "Leader, leaseDuration: 30s"));
             kubectl.create(LOCK_MANIFEST.formatted("keys", "Mutex"));
+            kubectl.create("""
+                    {apiVersion: holdfast.dev/v1alpha1, kind: RedisNodeSet, metadata: {name: plain},
+                     spec: {tls: Disabled, image: "%s"}}""".formatted(
+                            System.getenv().getOrDefault("HOLDFAST_E2E_REDIS_IMAGE", "holdfast-e2e/redis:local")));
+            kubectl.create(LOCK_MANIFEST.formatted("plain-leader", "Leader, nodeSet: plain"));
+            kubectl.create(LOCK_MANIFEST.formatted("plain-keys", "Mutex, nodeSet: plain"));
             kubectl.output("wait", "distributedlocks", "--all", "--for=condition=Ready", "--timeout=2m");
             var rounds = quick ? 3 : 8;
             var lines = measureStarts(kubectl, rounds);
             return section(
                     rounds
                             + " pods of each kind, in turn, each at a random moment. The time runs from `kubectl create` to"
-                            + " the application's first command. Its second command calls the sidecar, once. "
-                            + memory(kubectl),
+                            + " the application's first command. Its second command calls the sidecar, once."
+                            + " The locks are on the cluster's Redis, which uses TLS. Memory is the working set of the"
+                            + " sidecar's container, as the kubelet reports it: " + memory(kubectl, "leader", "keys")
+                            + " Without TLS: " + memory(kubectl, "plain-leader", "plain-keys"),
                     lines);
         } finally {
             kubectl.output("delete", "namespace", kubectl.namespace(), "--wait=false");
@@ -136,17 +147,17 @@ record PodOverheadBenchmark(Contestants allContestants) implements Row {
                 Duration.between(asked, began).toNanos() / 1e9, log.get(1).equals("200"));
     }
 
-    private static String memory(Kubectl kubectl) throws IOException, InterruptedException {
-        var name = "memory";
-        launch(kubectl, name, INJECT_LABEL + ", annotations: {holdfast.dev/locks: 'leader,keys'}");
+    private static String memory(Kubectl kubectl, String leader, String keys) throws IOException, InterruptedException {
+        var name = "memory-" + leader;
+        launch(kubectl, name, INJECT_LABEL + ", annotations: {holdfast.dev/locks: '" + leader + "," + keys + "'}");
         var machine = kubectl.output("get", "pod", name, "--output=jsonpath={.spec.nodeName}");
         Thread.sleep(Duration.ofSeconds(25));
         var idle = workingSet(kubectl, machine, name);
-        kubectl.output("exec", name, "--container=app", "--", "sh", "-c", LOAD_COMMAND);
+        kubectl.output("exec", name, "--container=app", "--", "sh", "-c", LOAD_COMMAND, "sh", keys);
         return String.format(
                 Locale.ROOT,
-                "Memory is the working set of the sidecar's container, as the kubelet reports it: **%.1f MiB** for a"
-                        + " leader after 25 s, and **%.1f MiB** after 256 callers have acquired keys for 40 s without a pause.",
+                "**%.1f MiB** for a leader after 25 s, and **%.1f MiB**"
+                        + " after 256 callers have acquired keys for 40 s without a pause.",
                 idle,
                 workingSet(kubectl, machine, name));
     }

@@ -13,6 +13,8 @@ import java.util.stream.Stream;
 /** Benchmark of a sidecar's memory, its time to the first response, and its idle CPU usage. */
 record SidecarFootprintBenchmark(Contestants allContestants, SidecarImage image) implements Row {
 
+    private record NodeSetup(List<Integer> ports, boolean usesTls) {}
+
     @Override
     public String name() {
         return "footprint";
@@ -30,18 +32,21 @@ record SidecarFootprintBenchmark(Contestants allContestants, SidecarImage image)
                 .orElse(
                         "The sidecar leads one lock with a lease of 10 s, and patches its pod condition over TLS. Its pod runs, and the application makes no calls."
                                 + " It runs outside a container, with the Java, options and archive of its image. Memory"
-                                + " after 20 s, then idle load over 20 s. The target counts the worse line. The sidecar requests 1 % of a core.");
+                                + " after 20 s, then idle load over 20 s. The target counts the worst line. The sidecar requests 1 % of a core.");
         var lines = new ArrayList<List<String>>();
         var sets = new ArrayList<List<SidecarInPod.Sample>>();
         if (missing.isEmpty() && present.contains(allContestants.holdfast)) {
             var five = Stream.concat(testbed.redisPorts().stream(), testbed.spareRedisPorts().stream())
                     .toList();
-            for (var ports : List.of(testbed.redisPorts(), five)) {
+            for (var nodes : List.of(
+                    new NodeSetup(testbed.redisPorts(), true),
+                    new NodeSetup(five, true),
+                    new NodeSetup(testbed.redisPorts(), false))) {
                 var samples = new ArrayList<SidecarInPod.Sample>();
                 for (var i = 0; i < (quick ? 1 : 3); i++) {
-                    samples.add(sample(testbed, ports));
+                    samples.add(sample(testbed, nodes));
                 }
-                lines.add(tableRow(ports.size(), samples));
+                lines.add(tableRow(nodes, samples));
                 sets.add(samples);
             }
         }
@@ -53,19 +58,19 @@ record SidecarFootprintBenchmark(Contestants allContestants, SidecarImage image)
                 sets.isEmpty() ? List.of() : verdicts(sets));
     }
 
-    private SidecarInPod.Sample sample(Testbed testbed, List<Integer> ports) throws Exception {
-        var set = SidecarInPod.createSet(ports);
+    private SidecarInPod.Sample sample(Testbed testbed, NodeSetup nodes) throws Exception {
+        var set = SidecarInPod.createSet(nodes.ports());
         var folder = Files.createTempDirectory("holdfast-footprint");
         try (var apiServer = FakeApiServer.start(folder)) {
-            return new SidecarInPod(image, folder, set, apiServer).sample(testbed);
+            return new SidecarInPod(image, folder, set, nodes.usesTls(), apiServer).sample(testbed);
         } finally {
             TemporaryFolders.delete(folder);
         }
     }
 
-    private static List<String> tableRow(int nodes, List<SidecarInPod.Sample> samples) {
+    private static List<String> tableRow(NodeSetup nodes, List<SidecarInPod.Sample> samples) {
         return List.of(
-                Integer.toString(nodes),
+                nodes.ports().size() + (nodes.usesTls() ? ", with TLS" : ", without TLS"),
                 number("%.1f", median(samples, sample -> sample.memory().resident() / 1024.0)),
                 number("%.1f", median(samples, sample -> sample.memory().dirty() / 1024.0)),
                 number("%.2f", median(samples, SidecarInPod.Sample::firstResponseSeconds)),

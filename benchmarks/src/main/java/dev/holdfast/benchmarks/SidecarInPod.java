@@ -21,7 +21,7 @@ import java.util.UUID;
 import java.util.stream.Collectors;
 
 /** Starts a sidecar as in a pod, with one Leader lock, and measures its footprint. */
-record SidecarInPod(SidecarImage image, Path folder, NodeSet set, FakeApiServer apiServer) {
+record SidecarInPod(SidecarImage image, Path folder, NodeSet set, boolean usesTls, FakeApiServer apiServer) {
     private static final Duration START_TIMEOUT = Duration.ofSeconds(60);
     private static final Duration MAX_LEASE_DURATION = Duration.ofSeconds(60);
 
@@ -95,12 +95,14 @@ record SidecarInPod(SidecarImage image, Path folder, NodeSet set, FakeApiServer 
     /** Writes the file of a lock, for the next start. */
     void writeLockConfig(String lock, String mode) throws IOException {
         var locks = Files.createDirectories(folder.resolve("locks"));
-        var nodes = set.nodes().stream().map(node -> "\"" + node + "\"").collect(Collectors.joining(","));
+        var plainPorts = set.nodes().stream().map(Endpoint::port).toList();
+        var ports = usesTls ? RedisTls.enable(plainPorts, folder) : plainPorts;
+        var nodes = ports.stream().map(port -> "\"127.0.0.1:" + port + "\"").collect(Collectors.joining(","));
         Files.writeString(locks.resolve(lock + ".json"), """
                 {"lock": "%s", "mode": "%s", "leaseDuration": "10s",
-                 "nodeSet": {"name": "%s", "uid": "%s", "maxLeaseDuration": "%ds", "nodes": [%s]}}
+                 "nodeSet": {"name": "%s", "uid": "%s", "maxLeaseDuration": "%ds", "nodes": [%s], "tls": %b}}
                 """.formatted(
-                        lock, mode, set.name(), set.uid(), set.maxLease().toSeconds(), nodes));
+                        lock, mode, set.name(), set.uid(), set.maxLease().toSeconds(), nodes, usesTls));
     }
 
     private Map<String, String> environment(int port) throws IOException, GeneralSecurityException {
