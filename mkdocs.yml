@@ -34,19 +34,19 @@ nav:
       - Overview: README.md
       - first-steps.md
       - guarantees.md
-      - glossary.md
       - comparison.md
-  - Guides:
+      - benchmarks/measurements.md
+      - SECURITY.md
+  - Use:
       - applications.md
-      - recipes.md
       - leader.md
       - keys.md
       - scheduled-jobs.md
-      - plain-http.md
       - shards.md
       - Unchanged programs: run.md
       - fencing-tokens.md
-      - clusters.md
+      - recipes.md
+      - plain-http.md
       - Clients:
           - Go: clients/go/README.md
           - Python: clients/python/README.md
@@ -57,28 +57,23 @@ nav:
           - JDBC: clients/jdbc/README.md
           - controller-runtime: clients/controller-runtime/README.md
       - examples/README.md
-  - Operations:
+  - Operate:
       - install.md
-      - production.md
+      - upgrade.md
+      - sizing.md
+      - network.md
       - rollouts.md
       - redis-nodes.md
-      - network.md
-      - sizing.md
-      - upgrade.md
-      - kubectl plugin: clients/kubectl/README.md
+      - clusters.md
       - monitoring.md
       - runbook.md
-      - troubleshooting.md
+      - kubectl plugin: clients/kubectl/README.md
   - Reference:
       - HTTP API: http-api.md
-      - Resources: resources.md
-      - modes.md
-      - who-holds.md
+      - Resources and modes: resources.md
       - injection.md
+      - who-holds.md
+      - how-it-works.md
       - Chart values: helm/holdfast/README.md
       - CHANGELOG.md
       - Notes on versions: compatibility/UPGRADING.md
-  - Design:
-      - how-it-works.md
-      - benchmarks/measurements.md
-      - SECURITY.md

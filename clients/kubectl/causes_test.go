@@ -177,7 +177,8 @@ func TestEachCauseOfTheManualHasACase(t *testing.T) {
 	known := strings.Split(entriesWithoutScenario+"|"+strings.Join(slices.Collect(maps.Keys(troubleScenarios)), "|"), "|")
 	var entries []string
 	table, reason := "", regexp.MustCompile("`([A-Z]\\w+)`")
-	for line := range strings.SplitSeq(string(must(os.ReadFile("../../docs/troubleshooting.md"))), "\n") {
+	page, _, _ := strings.Cut(string(must(os.ReadFile("../../docs/runbook.md"))), "\n## Alerts\n")
+	for line := range strings.SplitSeq(page, "\n") {
 		cells := strings.Split(strings.Trim(line, "| "), " | ")
 		switch heading, isHeading := strings.CutPrefix(line, "## "); {
 		case isHeading && !strings.HasPrefix(heading, "Conditions"):

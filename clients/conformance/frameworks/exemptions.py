@@ -56,6 +56,7 @@ WITHOUT_GUARDED_WORK = [
     Exemption("clients/node/README.md", "new InMemoryLocks()", UNIT_TEST),
     Exemption("clients/python/README.md", "with InMemoryLocks()", UNIT_TEST),
     Exemption("docs/fencing-tokens.md", " fence ", RESOURCE),
+    Exemption("docs/redis-nodes.md", "UPDATE fence ", RESOURCE),
     Exemption("clients/jdbc/README.md", "CREATE TABLE fence", RESOURCE),
     Exemption("clients/jdbc/README.md", "FencedDataSource", RESOURCE),
     Exemption("clients/spring/README.md", "BeanPostProcessor fence()", RESOURCE),

@@ -16,6 +16,9 @@ class ResourcesPageTest {
 
     private static final Path PAGE = Path.of("..", "docs", "resources.md");
 
+    /** The generated part of the page ends here. */
+    private static final String MODES_HEADING = "\n## What works in each mode\n";
+
     /** To update the page, run {@code mvn -pl crds test -Dtest=ResourcesPageTest -Ddocs.update}. */
     @Test
     void pageMatchesTheDefinitions() throws IOException {
@@ -26,16 +29,22 @@ class ResourcesPageTest {
         }
         String generated = ResourcesPage.of(definitions);
         if (System.getProperty("docs.update") != null) {
-            Files.writeString(PAGE, generated);
+            String page = Files.readString(PAGE);
+            Files.writeString(PAGE, generated + page.substring(page.indexOf(MODES_HEADING)));
         }
-        assertThat(Files.readString(PAGE)).isEqualTo(generated);
+        assertThat(generatedPart()).isEqualTo(generated);
     }
 
     @Test
     void everyFieldHasAMeaning() throws IOException {
-        assertThat(Files.readString(PAGE).lines().filter(line -> line.startsWith("| `")))
+        assertThat(generatedPart().lines().filter(line -> line.startsWith("| `")))
                 .isNotEmpty()
                 .allSatisfy(row ->
                         assertThat(row.split("\\|", -1)[4].strip()).as(row).isNotEmpty());
+    }
+
+    private static String generatedPart() throws IOException {
+        String page = Files.readString(PAGE);
+        return page.substring(0, page.indexOf(MODES_HEADING));
     }
 }

@@ -22,12 +22,12 @@ import java.util.stream.Stream;
 final class ResourcesPage {
 
     private static final String HEADER = """
-            <!-- Made from crds/*.yml; see ResourcesPageTest. -->
-            # Resources
+            <!-- The tables of fields are made from crds/*.yml; see ResourcesPageTest. -->
+            # Resources and modes
 
             This page lists every field of Holdfast's two custom resources. The API server refuses an invalid value and says why. Write durations as in Go: `10s`, `1.5s`, `1m30s` or `500ms`.
             Fractions of a millisecond are ignored. Conditions and tolerations have the usual fields of Kubernetes. Entries of `status.holders` have the fields of `status.holder`.
-            See also [the glossary](glossary.md), [what works in each mode](modes.md), and [what each condition means](troubleshooting.md).
+            See also [the glossary](guarantees.md#glossary), [what works in each mode](#what-works-in-each-mode), and [what each condition means](runbook.md#conditions-of-a-distributedlock).
             """;
 
     /** Lists whose entries the header describes. */

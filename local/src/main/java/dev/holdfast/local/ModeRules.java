@@ -8,7 +8,7 @@ import dev.holdfast.local.LauncherException.UsageException;
 
 /**
  * Validates that a lock sets only the fields that its mode supports. Tests check these rules, and those of
- * {@link DistributedLockSpec}, against {@code docs/modes.md}.
+ * {@link DistributedLockSpec}, against {@code docs/resources.md}.
  */
 final class ModeRules {
     private ModeRules() {}

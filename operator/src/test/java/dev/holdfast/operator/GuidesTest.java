@@ -117,7 +117,7 @@ class GuidesTest {
 
     /** Words in backticks that look like a reason. */
     private static Set<String> named() throws IOException {
-        String page = Files.readString(GUIDES.resolve("troubleshooting.md"));
+        String page = Files.readString(GUIDES.resolve("runbook.md")).split("\n## Alerts\n", 2)[0];
         return Pattern.compile("`([A-Z][a-z]+(?:[A-Z][a-z]+)*)`")
                 .matcher(page)
                 .results()

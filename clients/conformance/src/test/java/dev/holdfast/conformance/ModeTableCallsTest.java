@@ -43,7 +43,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
-/** Checks the clients, holdfast-run and the HTTP API against the tables of {@code docs/modes.md}, on real sidecars. */
+/** Checks the clients, holdfast-run and the HTTP API against the modes in {@code docs/resources.md}, on sidecars. */
 @Tag("thorough")
 @Timeout(90)
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)

@@ -14,7 +14,7 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * Reads the tables of {@code docs/modes.md}, so that tests check the product against what the manual says.
+ * Reads the tables of {@code docs/resources.md}, so that tests check the product against what the manual says.
  *
  * <p>A cell is {@code yes}, {@code yes, REMARK}, {@code no: ADVICE}, or {@code same}, which repeats the cell on its left.
  * The message of a rejection must contain the advice, apart from a leading "use".
@@ -124,7 +124,7 @@ public final class ModeTable {
                 .flatMap(line -> row(line).stream())
                 .toList();
         if (cells.isEmpty()) {
-            throw new IllegalStateException("docs/modes.md has no table with the header " + header);
+            throw new IllegalStateException("docs/resources.md has no table with the header " + header);
         }
         return cells;
     }
@@ -156,7 +156,7 @@ public final class ModeTable {
     /** Tests run in the folders of their modules, which lie at different depths. */
     private static List<String> page() {
         Path page = Stream.iterate(Path.of("").toAbsolutePath(), Objects::nonNull, Path::getParent)
-                .map(folder -> folder.resolve("docs/modes.md"))
+                .map(folder -> folder.resolve("docs/resources.md"))
                 .filter(Files::exists)
                 .findFirst()
                 .orElseThrow();

@@ -38,7 +38,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
-/** Checks the fields of a lock, and sharing across clusters, against the tables of {@code docs/modes.md}. */
+/** Checks the fields of a lock, and sharing across clusters, against the tables of {@code docs/resources.md}. */
 class ModeTableLocksTest {
 
     private static final LockFile.Nodes NODES = nodes(Optional.empty());

@@ -9,7 +9,7 @@ import java.util.stream.Stream;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
-/** Checks the cells of {@code docs/modes.md} that the webhook implements. */
+/** Checks the cells of {@code docs/resources.md} that the webhook implements. */
 class ModeTablePodsTest {
 
     private static final String WHEN_HELD = "holdfast.dev/start: WhenHeld";
