@@ -89,6 +89,7 @@ public final class SidecarMain {
      */
     private final Environment environment = new EventLoopEnvironment(new SystemEnvironment(Runnable::run));
 
+    private final Tick createdAt = environment.now();
     private final StartupQuorumGate startupQuorumGate = new StartupQuorumGate(environment);
     private final Map<String, Redlock> enginesByNodeSetUid = new HashMap<>();
     private final ServedLocks locks;
@@ -317,7 +318,7 @@ public final class SidecarMain {
     }
 
     private void serve() throws InterruptedException {
-        savedState.resume(() -> locks.resumeSavedLeases(metrics));
+        boolean hasSavedLeases = savedState.resume(() -> locks.resumeSavedLeases(metrics));
         ApiServer api = createApiServer().onApplicationRequest(podWatch::onApplicationActivity);
         HealthServer health = createHealthServer()
                 .onPreStopHook(podTermination::onPreStopHook)
@@ -346,11 +347,18 @@ public final class SidecarMain {
             log.warn(startPolicy.formatNoLocksWarning(KUBECTL_DEBUG_POD_NO_LOCKS_MESSAGE));
             return;
         }
+        // The holder of a saved lease must learn at once whether its pod is terminating. An application that starts
+        // only
+        // with its locks waits for an annotation, so its first lease needs the API server.
+        if (!hasSavedLeases
+                && startPolicy.locksRequiredForStartup(locks.leaderElections()).isEmpty()) {
+            Duration startupTime = Duration.ofNanos(environment.now().leastSince(createdAt));
+            podConditions.ifPresent(maintained -> maintained.delayFirstPatch(startupTime));
+        }
         apiListening.complete(null);
         configWatch.readInitialLabels();
         startPolicy.enforceLockAcquisitionOrder(locks.leaderElections());
         locks.start();
-        // Connect to the Kubernetes API server last, because TLS would take event loop time from the first requests.
         podConditions.ifPresent(PodConditions::start);
         podConditions.ifPresent(pod -> locks.watchWhetherPodIsMarkedUnreachable(pod, environment));
         configWatch.start();

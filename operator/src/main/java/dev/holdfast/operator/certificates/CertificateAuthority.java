@@ -49,13 +49,30 @@ record CertificateAuthority(X509Certificate certificate, PrivateKey key) {
     private static final int SERIAL_BITS = 120;
     private static final int SAN_TYPE_DNS_NAME = 2;
 
+    /** The elliptic curve of a new key. */
+    enum Curve {
+        /** The cheapest for a server. */
+        P256("secp256r1"),
+        /**
+         * For certificates that sidecars check when they start. Java's first use of P-256 builds a table that takes more
+         * CPU than three whole handshakes with this curve.
+         */
+        P384("secp384r1");
+
+        private final String standardName;
+
+        Curve(String standardName) {
+            this.standardName = standardName;
+        }
+    }
+
     /**
      * Creates a self-signed CA.
      *
      * @param purpose a word that becomes part of the CA's common name
      */
-    static CertificateAuthority create(String purpose, Instant now) {
-        KeyPair keys = generateKeyPair();
+    static CertificateAuthority create(String purpose, Curve curve, Instant now) {
+        KeyPair keys = generateKeyPair(curve);
         X500Name name = new X500Name("CN=Holdfast " + purpose + " CA");
         return runUnchecked(() -> {
             var builder = certificateBuilder(name, name, keys.getPublic(), now, CA_LIFETIME);
@@ -66,18 +83,19 @@ record CertificateAuthority(X509Certificate certificate, PrivateKey key) {
     }
 
     /** Issues a certificate for a server with these DNS names. */
-    ChainAndKey issue(List<String> names, Instant now, Duration lifetime) {
+    ChainAndKey issue(List<String> names, Curve curve, Instant now, Duration lifetime) {
         return issue(
                 new GeneralNames(names.stream()
                         .map(name -> new GeneralName(GeneralName.dNSName, name))
                         .toArray(GeneralName[]::new)),
+                curve,
                 now,
                 lifetime);
     }
 
     /** Issues a certificate for a server with these names or IP addresses. */
-    ChainAndKey issue(GeneralNames subjectAltNames, Instant now, Duration lifetime) {
-        KeyPair keys = generateKeyPair();
+    ChainAndKey issue(GeneralNames subjectAltNames, Curve curve, Instant now, Duration lifetime) {
+        KeyPair keys = generateKeyPair(curve);
         return runUnchecked(() -> {
             X500Name authority =
                     X500Name.getInstance(certificate.getSubjectX500Principal().getEncoded());
@@ -129,13 +147,13 @@ record CertificateAuthority(X509Certificate certificate, PrivateKey key) {
                 .getCertificate(builder.build(new JcaContentSignerBuilder(signatureAlgorithmFor(key)).build(key)));
     }
 
-    private static KeyPair generateKeyPair() {
+    private static KeyPair generateKeyPair(Curve curve) {
         try {
             KeyPairGenerator generator = KeyPairGenerator.getInstance("EC");
-            generator.initialize(new ECGenParameterSpec("secp256r1"));
+            generator.initialize(new ECGenParameterSpec(curve.standardName));
             return generator.generateKeyPair();
         } catch (GeneralSecurityException e) {
-            throw new IllegalStateException("this Java has no P-256", e);
+            throw new IllegalStateException("this Java has no " + curve.standardName, e);
         }
     }
 

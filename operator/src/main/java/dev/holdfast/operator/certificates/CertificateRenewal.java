@@ -1,5 +1,6 @@
 package dev.holdfast.operator.certificates;
 
+import dev.holdfast.operator.certificates.CertificateAuthority.Curve;
 import dev.holdfast.operator.certificates.ServingCertificate.ChainAndKey;
 import java.security.GeneralSecurityException;
 import java.security.cert.X509Certificate;
@@ -22,21 +23,23 @@ public final class CertificateRenewal {
 
     private CertificateRenewal() {}
 
-    /** What a certificate is used for, which decides its lifetime. */
+    /** What a certificate is used for, which decides its key and its lifetime. */
     public enum Purpose {
         /** The webhook's certificate. It is short-lived, because the operator loads a renewed one without a restart. */
-        WEBHOOK("webhook", Duration.ofDays(30)),
+        WEBHOOK("webhook", Curve.P256, Duration.ofDays(30)),
         /**
          * The Redis nodes' certificate. It has the same lifetime as the CA, because a renewal requires a restart of all
          * Redis pods.
          */
-        NODES("nodes", CertificateAuthority.CA_LIFETIME);
+        NODES("nodes", Curve.P384, CertificateAuthority.CA_LIFETIME);
 
         private final String displayName;
+        private final Curve curve;
         private final Duration leafLifetime;
 
-        Purpose(String displayName, Duration leafLifetime) {
+        Purpose(String displayName, Curve curve, Duration leafLifetime) {
             this.displayName = displayName;
+            this.curve = curve;
             this.leafLifetime = leafLifetime;
         }
     }
@@ -74,15 +77,15 @@ public final class CertificateRenewal {
         }
         if (isLeafDue) {
             log.atInfo().addKeyValue("of", purpose.displayName).log("a certificate is renewed");
-            ChainAndKey next = authority.issue(names, now, purpose.leafLifetime);
+            ChainAndKey next = authority.issue(names, purpose.curve, now, purpose.leafLifetime);
             return new StoredCertificates(before.caBundle(), before.caKey(), next.chain(), next.key());
         }
         return before;
     }
 
     private static StoredCertificates create(Purpose purpose, List<String> names, Instant now) {
-        CertificateAuthority authority = CertificateAuthority.create(purpose.displayName, now);
-        ChainAndKey leaf = authority.issue(names, now, purpose.leafLifetime);
+        CertificateAuthority authority = CertificateAuthority.create(purpose.displayName, purpose.curve, now);
+        ChainAndKey leaf = authority.issue(names, purpose.curve, now, purpose.leafLifetime);
         return new StoredCertificates(
                 Pem.write(authority.certificate()), Pem.write(authority.key()), leaf.chain(), leaf.key());
     }

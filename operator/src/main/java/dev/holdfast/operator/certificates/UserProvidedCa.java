@@ -1,5 +1,6 @@
 package dev.holdfast.operator.certificates;
 
+import dev.holdfast.operator.certificates.CertificateAuthority.Curve;
 import dev.holdfast.operator.certificates.ServingCertificate.ChainAndKey;
 import java.security.GeneralSecurityException;
 import java.security.PrivateKey;
@@ -122,7 +123,7 @@ public final class UserProvidedCa {
     public ChainAndKey renewIfDue(ChainAndKey stored, String host, Instant now) {
         GeneralNames names = new GeneralNames(
                 new GeneralName(IPAddress.isValid(host) ? GeneralName.iPAddress : GeneralName.dNSName, host));
-        return isReusable(stored, names, now) ? stored : authority.issue(names, now, LEAF_LIFETIME);
+        return isReusable(stored, names, now) ? stored : authority.issue(names, Curve.P384, now, LEAF_LIFETIME);
     }
 
     private boolean isReusable(ChainAndKey stored, GeneralNames names, Instant now) {

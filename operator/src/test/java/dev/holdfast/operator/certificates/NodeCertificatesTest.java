@@ -2,8 +2,11 @@ package dev.holdfast.operator.certificates;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.holdfast.operator.certificates.CertificateAuthority.Curve;
 import dev.holdfast.operator.certificates.CertificateRenewal.Purpose;
+import dev.holdfast.operator.certificates.ServingCertificate.ChainAndKey;
 import java.security.cert.X509Certificate;
+import java.security.interfaces.ECPublicKey;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
@@ -46,6 +49,26 @@ class NodeCertificatesTest {
                 .extracting(name -> name.get(1).toString())
                 .containsExactlyInAnyOrderElementsOf(NAMES);
         assertThat(authority.getSubjectX500Principal().getName()).isEqualTo("CN=Holdfast nodes CA");
+    }
+
+    @Test
+    void newKeysAvoidTheCurveThatSlowsASidecarsStart() throws Exception {
+        assertThat(Pem.parseCertificates(text(fresh, "ca.crt") + text(fresh, "tls.crt")))
+                .extracting(certificate -> ((ECPublicKey) certificate.getPublicKey())
+                        .getParams()
+                        .getOrder()
+                        .bitLength())
+                .containsExactly(384, 384);
+    }
+
+    @Test
+    void storedCertificatesWithP256Stay() {
+        CertificateAuthority authority = CertificateAuthority.create("nodes", Curve.P256, NOW);
+        ChainAndKey leaf = authority.issue(NAMES, Curve.P256, NOW, CertificateAuthority.CA_LIFETIME);
+        Map<String, String> stored = new StoredCertificates(
+                        Pem.write(authority.certificate()), Pem.write(authority.key()), leaf.chain(), leaf.key())
+                .toSecretData();
+        assertThat(current(stored, "", NAMES, NOW)).isEqualTo(stored);
     }
 
     @Test

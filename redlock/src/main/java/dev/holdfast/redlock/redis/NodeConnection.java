@@ -1,7 +1,5 @@
 package dev.holdfast.redlock.redis;
 
-import java.io.ByteArrayInputStream;
-import java.io.ByteArrayOutputStream;
 import java.io.FilterInputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -10,10 +8,6 @@ import java.net.InetSocketAddress;
 import java.net.Proxy;
 import java.net.Socket;
 import java.net.UnknownHostException;
-import java.security.GeneralSecurityException;
-import java.security.KeyStore;
-import java.security.cert.Certificate;
-import java.security.cert.CertificateFactory;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
@@ -24,15 +18,12 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
-import javax.net.ssl.SSLSocket;
 import redis.clients.jedis.ClientSetInfoConfig;
 import redis.clients.jedis.CommandArguments;
 import redis.clients.jedis.Connection;
 import redis.clients.jedis.DefaultJedisClientConfig;
 import redis.clients.jedis.JedisClientConfig;
 import redis.clients.jedis.Protocol;
-import redis.clients.jedis.SslOptions;
-import redis.clients.jedis.SslVerifyMode;
 import redis.clients.jedis.exceptions.JedisConnectionException;
 import redis.clients.jedis.exceptions.JedisDataException;
 import redis.clients.jedis.exceptions.JedisException;
@@ -49,12 +40,6 @@ final class NodeConnection extends Connection {
 
     private static final int CONNECT_TIMEOUT_MILLIS = 1000;
     private static final int READ_TIMEOUT_MILLIS = 1000;
-
-    /**
-     * The format of the in-memory trust store, which is written and read for each TLS connection. With PKCS12, key
-     * derivation would cost 60 ms of CPU time.
-     */
-    private static final String TRUST_STORE_TYPE = "JKS";
 
     /** The size of the send buffer. It exceeds what is ever in flight, so a write to a working node does not block. */
     private static final int SEND_BUFFER_BYTES = 256 * 1024;
@@ -125,19 +110,19 @@ final class NodeConnection extends Connection {
             NodeSet.Security security,
             Optional<NodeResolver> resolver) {
         JedisClientConfig config = config(security);
+        Optional<NodeTls> tls = security.certificateAuthority().map(authority -> NodeTls.trusting(authority.get()));
         try {
             Socket socket = connectToAny(
                     resolver.isPresent() ? resolver.get().resolve(node, host) : List.of(InetAddress.getAllByName(host)),
                     node.port(),
                     connectMillis);
             try {
-                SslOptions tls = config.getSslOptions();
-                return logIn(socket, tls == null ? socket : wrapInTls(socket, node, tls), config);
-            } catch (IOException | GeneralSecurityException | RuntimeException | Error e) {
+                return logIn(socket, tls.isEmpty() ? socket : tls.get().wrap(socket, node), config);
+            } catch (IOException | RuntimeException | Error e) {
                 socket.close();
                 throw e;
             }
-        } catch (IOException | GeneralSecurityException e) {
+        } catch (IOException e) {
             throw new JedisConnectionException(e);
         }
     }
@@ -165,15 +150,6 @@ final class NodeConnection extends Connection {
         }
     }
 
-    private static Socket wrapInTls(Socket socket, NodeSet.Endpoint node, SslOptions options)
-            throws IOException, GeneralSecurityException {
-        SSLSocket secured = (SSLSocket)
-                options.createSslContext().getSocketFactory().createSocket(socket, node.host(), node.port(), true);
-        // Set the parameters only now, because creating the SSL context adds host name verification to them.
-        secured.setSSLParameters(options.getSslParameters());
-        return secured;
-    }
-
     private static NodeConnection logIn(Socket tcpSocket, Socket plaintextSocket, JedisClientConfig config)
             throws IOException {
         NodeConnection connection = new NodeConnection(tcpSocket, plaintextSocket);
@@ -182,7 +158,7 @@ final class NodeConnection extends Connection {
         return connection;
     }
 
-    /** Builds the Jedis configuration for a new connection, with the current credentials and CA certificate. */
+    /** Builds the Jedis configuration for a new connection, with the current credentials. */
     private static JedisClientConfig config(NodeSet.Security security) {
         DefaultJedisClientConfig.Builder config = DefaultJedisClientConfig.builder()
                 .resp3()
@@ -194,7 +170,6 @@ final class NodeConnection extends Connection {
                 .clientName("holdfast");
         Optional<NodeSet.Credentials> credentials = security.credentials().get();
         credentials.ifPresent(login -> config.user(login.user()).password(login.password()));
-        security.certificateAuthority().ifPresent(authority -> config.sslOptions(sslOptionsTrusting(authority.get())));
         return config.build();
     }
 
@@ -371,43 +346,6 @@ final class NodeConnection extends Connection {
             tcpSocket.close();
         } catch (IOException _) {
             // Ignore a failure to close the socket, because the connection is unusable either way.
-        }
-    }
-
-    /**
-     * Returns TLS options that trust only the certificates that this CA has signed.
-     *
-     * @param authority the CA certificates, in PEM format
-     * @throws IllegalStateException if that contains no certificate. The message says how to fix it
-     */
-    private static SslOptions sslOptionsTrusting(byte[] authority) {
-        char[] password = "in memory only".toCharArray();
-        byte[] store = trustStore(authority, password);
-        return SslOptions.builder()
-                .sslVerifyMode(SslVerifyMode.FULL)
-                .trustStoreType(TRUST_STORE_TYPE)
-                .truststore(() -> new ByteArrayInputStream(store), password)
-                .build();
-    }
-
-    private static byte[] trustStore(byte[] authority, char[] password) {
-        try {
-            KeyStore store = KeyStore.getInstance(TRUST_STORE_TYPE);
-            store.load(null, null);
-            int index = 0;
-            for (Certificate certificate :
-                    CertificateFactory.getInstance("X.509").generateCertificates(new ByteArrayInputStream(authority))) {
-                store.setCertificateEntry("ca" + index++, certificate);
-            }
-            if (index == 0) {
-                throw new IllegalStateException(
-                        "ca.crt contains no certificate; put the CA of the Redis nodes there, as PEM");
-            }
-            ByteArrayOutputStream out = new ByteArrayOutputStream();
-            store.store(out, password);
-            return out.toByteArray();
-        } catch (IOException | GeneralSecurityException e) {
-            throw new IllegalStateException("ca.crt is not PEM of certificates: " + e.getMessage(), e);
         }
     }
 

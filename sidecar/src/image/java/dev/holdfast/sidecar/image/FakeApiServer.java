@@ -9,10 +9,6 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.GeneralSecurityException;
-import java.security.KeyStore;
-import java.util.Base64;
-import java.util.List;
-import javax.net.ssl.KeyManagerFactory;
 import javax.net.ssl.SSLContext;
 
 /**
@@ -21,7 +17,6 @@ import javax.net.ssl.SSLContext;
  */
 final class FakeApiServer implements AutoCloseable {
 
-    private static final String KEY_STORE_PASSWORD = "changeit";
     private static final String RESPONSE_BODY =
             "{\"kind\":\"PartialObjectMetadata\",\"apiVersion\":\"meta.k8s.io/v1\",\"metadata\":{}}";
 
@@ -32,18 +27,8 @@ final class FakeApiServer implements AutoCloseable {
      * directory.
      */
     FakeApiServer(Path directory) throws IOException, InterruptedException, GeneralSecurityException {
-        KeyStore keys = createSelfSignedKeyStore(Files.createDirectories(directory));
-        String certificate = Base64.getMimeEncoder()
-                .encodeToString(keys.getCertificate("api").getEncoded());
-        Files.write(
-                directory.resolve("ca.crt"),
-                List.of("-----BEGIN CERTIFICATE-----", certificate, "-----END CERTIFICATE-----"));
+        SSLContext tls = TrainingCertificate.create(directory, "-keyalg RSA -keysize 2048");
         Files.writeString(directory.resolve("token"), "token");
-
-        KeyManagerFactory managers = KeyManagerFactory.getInstance("PKIX");
-        managers.init(keys, KEY_STORE_PASSWORD.toCharArray());
-        SSLContext tls = SSLContext.getInstance("TLS");
-        tls.init(managers.getKeyManagers(), null, null);
         server = HttpsServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
         server.setHttpsConfigurator(new HttpsConfigurator(tls));
         server.createContext("/", call -> {
@@ -54,17 +39,6 @@ final class FakeApiServer implements AutoCloseable {
             call.close();
         });
         server.start();
-    }
-
-    private static KeyStore createSelfSignedKeyStore(Path directory)
-            throws IOException, InterruptedException, GeneralSecurityException {
-        String options = "-genkeypair -alias api -keyalg RSA -dname CN=api -ext SAN=ip:127.0.0.1 -keystore keys.p12"
-                + " -storepass " + KEY_STORE_PASSWORD;
-        ProcessBuilder keytool =
-                new ProcessBuilder(System.getProperty("java.home") + "/bin/keytool").directory(directory.toFile());
-        keytool.command().addAll(List.of(options.split(" ", -1)));
-        ChildProcess.start(keytool, directory.resolve("keytool.log")).awaitSuccess();
-        return KeyStore.getInstance(directory.resolve("keys.p12").toFile(), KEY_STORE_PASSWORD.toCharArray());
     }
 
     int port() {

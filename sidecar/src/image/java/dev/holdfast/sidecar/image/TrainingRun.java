@@ -1,5 +1,6 @@
 package dev.holdfast.sidecar.image;
 
+import dev.holdfast.contract.SidecarFiles;
 import dev.holdfast.redlock.redis.NodeSet;
 import dev.holdfast.sidecar.SidecarMain;
 import io.vertx.core.json.JsonArray;
@@ -17,6 +18,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import javax.net.ssl.SSLContext;
 
 /** Exercises a sidecar as a pod would, so that the JVM records which classes belong in the AOT cache. */
 final class TrainingRun implements AutoCloseable {
@@ -32,6 +34,7 @@ final class TrainingRun implements AutoCloseable {
 
     private final Path directory;
     private final NodeSet nodeSet;
+    private final JsonArray tlsAddresses = new JsonArray();
     private final FakeApiServer apiServer;
     // Uses HTTP/1.1, like the callers in a pod. An upgrade to HTTP/2 would load classes that are never used.
     private final HttpClient client =
@@ -40,6 +43,14 @@ final class TrainingRun implements AutoCloseable {
     TrainingRun(Path directory) throws Exception {
         this.directory = Files.createDirectories(directory);
         nodeSet = TrainingNodes.start(directory, LONG_LEASE_DURATION);
+        Path credentials = directory.resolve(SidecarFiles.credentials(nodeSet.name()));
+        SSLContext tls = TrainingCertificate.create(credentials, "-keyalg EC -groupname secp384r1");
+        for (NodeSet.Endpoint node : nodeSet.nodes()) {
+            tlsAddresses.add("localhost:" + TlsProxy.start(tls, node.port()));
+        }
+        // The default user of these nodes accepts any password.
+        Files.writeString(credentials.resolve(SidecarFiles.PASSWORD), "password");
+        Files.writeString(directory.resolve(SidecarFiles.LABELS), "app=\"shop\"\n");
         Path locks = Files.createDirectories(directory.resolve("locks"));
         Files.writeString(locks.resolve("payments.json"), lockFileJson("payments", "Leader", SHORT_LEASE_DURATION));
         Files.writeString(locks.resolve("shifts.json"), lockFileJson("shifts", "Leader", LONG_LEASE_DURATION));
@@ -48,8 +59,6 @@ final class TrainingRun implements AutoCloseable {
     }
 
     private String lockFileJson(String name, String mode, Duration lease) {
-        JsonArray nodes = new JsonArray();
-        nodeSet.nodes().forEach(node -> nodes.add(node.toString()));
         return new JsonObject()
                 .put("lock", name)
                 .put("mode", mode)
@@ -60,7 +69,9 @@ final class TrainingRun implements AutoCloseable {
                                 .put("name", nodeSet.name())
                                 .put("uid", nodeSet.uid())
                                 .put("maxLeaseDuration", LONG_LEASE_DURATION.toSeconds() + "s")
-                                .put("nodes", nodes))
+                                .put("tls", true)
+                                .put("nodes", tlsAddresses)
+                                .put("clusterIPs", new JsonObject().put("localhost", "127.0.0.1")))
                 .encode();
     }
 

@@ -87,6 +87,11 @@ public final class PodConditions implements OwnPod {
     /** The minimum interval between two patches of a CPU-starved sidecar, whose locks may flap constantly. */
     static final Duration MIN_PATCH_INTERVAL_WHILE_CPU_STARVED = Duration.ofSeconds(2);
 
+    static final Duration MAX_FIRST_PATCH_DELAY = Duration.ofSeconds(15);
+
+    /** The first lease follows within about this multiple of the time that the sidecar took to listen. */
+    private static final int FIRST_PATCH_DELAY_PER_STARTUP_TIME = 5;
+
     private static final Duration INITIAL_BACKOFF = Duration.ofMillis(250);
     private static final Duration MAX_BACKOFF = Duration.ofSeconds(15);
     private static final long NEVER = Long.MAX_VALUE;
@@ -138,6 +143,7 @@ public final class PodConditions implements OwnPod {
 
     // The following times are in nanoseconds since this object was created.
 
+    private long firstPatchAtNanos;
     private long retryAtNanos;
     private long debouncedPatchAtNanos = NEVER;
     private long nextResyncAtNanos;
@@ -303,6 +309,19 @@ public final class PodConditions implements OwnPod {
     }
 
     /**
+     * Delays the first patch, so that a new sidecar that is short of CPU spends it on the application's first lease.
+     * Connecting to the API server costs about as much CPU as connecting to Redis. Whatever needs the API server ends
+     * the delay: {@link #read}, {@link #setStartAllowed} and {@link #stop}. Call it before {@link #start}.
+     *
+     * @param startupTime how long this process took to listen. It shows how much CPU the process gets, so the delay
+     *     grows with it, up to {@link #MAX_FIRST_PATCH_DELAY}
+     */
+    public synchronized void delayFirstPatch(Duration startupTime) {
+        firstPatchAtNanos = elapsedNanos()
+                + Math.min(FIRST_PATCH_DELAY_PER_STARTUP_TIME * startupTime.toNanos(), MAX_FIRST_PATCH_DELAY.toNanos());
+    }
+
+    /**
      * Starts reporting. The first patch contains all conditions, because a previous sidecar process may have left stale
      * ones. Later patches contain the changes.
      */
@@ -360,6 +379,12 @@ public final class PodConditions implements OwnPod {
         if (!isStarted || readers.isPodGone() || (finalPatchResult.isDone() && !mustPatchEvenIfUnchanged)) {
             return;
         }
+        long now = elapsedNanos();
+        if (now < firstPatchAtNanos && !mustPatchEvenIfUnchanged) {
+            nextPatchTimer = environment.after(firstPatchAtNanos - now, this::sendOrSchedulePatch);
+            return;
+        }
+        firstPatchAtNanos = 0;
         changedLocks.forEach(this::refreshDesiredCondition);
         if (inFlightPatch != null) {
             // Abandon the request in flight if it reports a lock as held that has since been lost. The loss must be
@@ -370,7 +395,6 @@ public final class PodConditions implements OwnPod {
             }
             return;
         }
-        long now = elapsedNanos();
         if (now >= nextResyncAtNanos) {
             resync(now);
         }

@@ -52,7 +52,6 @@ final class PodStatusClient {
     private final Cluster.Pod pod;
     private final Vertx vertx;
     private final Context context;
-    private final HttpClient client;
     private final RequestOptions patchRequestOptions;
 
     /**
@@ -62,19 +61,13 @@ final class PodStatusClient {
      */
     private boolean offersOnlyX25519 = true;
 
+    /** Null before the first request, because creating it would delay the start. Only the event loop accesses it. */
+    private @Nullable HttpClient client;
+
     PodStatusClient(Cluster.Pod pod, Vertx vertx) {
         this.pod = pod;
         this.vertx = vertx;
         this.context = vertx.getOrCreateContext();
-        this.client = vertx.createHttpClient(
-                new HttpClientOptions()
-                        .setSsl(true)
-                        // Run TLS handshakes off the event loop. They are CPU-intensive, and a new leader starts one
-                        // just when its application sends requests.
-                        .setSslEngineOptions(new JdkSSLEngineOptions().setUseWorkerThread(true))
-                        .setConnectTimeout((int) REQUEST_TIMEOUT.toMillis()),
-                new PoolOptions().setHttp1MaxSize(MAX_CONNECTIONS).setCleanerPeriod((int)
-                        POOL_CLEANUP_INTERVAL.toMillis()));
         this.patchRequestOptions = new RequestOptions()
                 .setMethod(HttpMethod.PATCH)
                 .setHost(bracketIfIpv6(pod.apiHost()))
@@ -84,6 +77,21 @@ final class PodStatusClient {
                 .putHeader("Content-Type", "application/strategic-merge-patch+json")
                 .putHeader("Accept", "application/json")
                 .putHeader("User-Agent", "holdfast-sidecar");
+    }
+
+    private HttpClient client() {
+        if (client == null) {
+            client = vertx.createHttpClient(
+                    new HttpClientOptions()
+                            .setSsl(true)
+                            // Run TLS handshakes off the event loop. They are CPU-intensive, and a new leader starts
+                            // one just when its application sends requests.
+                            .setSslEngineOptions(new JdkSSLEngineOptions().setUseWorkerThread(true))
+                            .setConnectTimeout((int) REQUEST_TIMEOUT.toMillis()),
+                    new PoolOptions().setHttp1MaxSize(MAX_CONNECTIONS).setCleanerPeriod((int)
+                            POOL_CLEANUP_INTERVAL.toMillis()));
+        }
+        return client;
     }
 
     /** Puts an IPv6 address in brackets. The kubelet provides it without them, which Vert.x rejects. */
@@ -142,7 +150,7 @@ final class PodStatusClient {
             if (offersOnlyX25519) {
                 tls.addKeyExchangeGroup("x25519");
             }
-            return client.request(new RequestOptions(patchRequestOptions)
+            return client().request(new RequestOptions(patchRequestOptions)
                     .setSslOptions(tls)
                     .putHeader("Authorization", "Bearer " + token.toString().strip()));
         });

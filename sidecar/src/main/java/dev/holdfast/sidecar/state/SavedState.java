@@ -101,8 +101,9 @@ public final class SavedState {
      * would say that nothing is held. It does not wait for Redis.
      *
      * @param resumeLocks resumes the leases of all locks; called only if any were saved
+     * @return whether any leases were saved
      */
-    public void resume(Supplier<ResumedLeases> resumeLocks) {
+    public boolean resume(Supplier<ResumedLeases> resumeLocks) {
         int found = 0;
         for (Redlock engine : engines) {
             found += engine.saved().size();
@@ -111,6 +112,7 @@ public final class SavedState {
             logResumed(resumeLocks.get(), found);
         }
         engines.forEach(Redlock::dropSaved);
+        return found > 0;
     }
 
     private static void logResumed(ResumedLeases resumedLeases, int savedLeaseCount) {

@@ -89,6 +89,57 @@ class PodConditionsTest {
     }
 
     @Test
+    void delayedFirstPatchCarriesTheStateAtItsTime() {
+        conditions.delayFirstPatch(Duration.ofMillis(100));
+        start();
+        become(holds(7));
+        time.advance(Duration.ofMillis(499));
+        assertThat(pod.patches).isEmpty();
+        time.advance(Duration.ofMillis(2));
+        assertThat(pod.patches).hasSize(1);
+        assertThat(pod.last()).isEqualTo(holds(7));
+    }
+
+    @Test
+    void firstPatchComesInLimitedTimeAlsoIfNoLeaseEverDoes() {
+        conditions.delayFirstPatch(Duration.ofHours(1));
+        start();
+        time.advance(PodConditions.MAX_FIRST_PATCH_DELAY.plusMillis(1));
+        assertThat(pod.patches).hasSize(1);
+        assertThat(pod.last()).isEqualTo(NO_HOLDER);
+    }
+
+    @Test
+    void readEndsTheDelayOfTheFirstPatchForGood() {
+        conditions.delayFirstPatch(Duration.ofHours(1));
+        start();
+        CompletableFuture<PodView> view = conditions.read();
+        pod.answer(PATCHED);
+        assertThat(view).isCompletedWithValue(VIEW);
+        become(holds(7));
+        assertThat(pod.last()).isEqualTo(holds(7));
+    }
+
+    @Test
+    void readBeforeTheStartIsNotDelayed() {
+        CompletableFuture<PodView> view = conditions.read();
+        conditions.delayFirstPatch(Duration.ofHours(1));
+        start();
+        pod.answer(PATCHED);
+        assertThat(view).isCompletedWithValue(VIEW);
+    }
+
+    @Test
+    void shutdownEndsTheDelayOfTheFirstPatch() {
+        conditions.delayFirstPatch(Duration.ofHours(1));
+        start();
+        CompletableFuture<Boolean> stopped = conditions.stop();
+        assertThat(pod.last()).isEqualTo(STOPPING);
+        pod.answer(PATCHED);
+        assertThat(stopped).isCompleted();
+    }
+
+    @Test
     void mutexLockCostsOnePatchForEachChangeAndIsNeverTrue() {
         conditions.reportMutex("payments", CandidateReport.onDemand());
         conditions.confirmSettings("payments", Optional.of("0000000a"));
