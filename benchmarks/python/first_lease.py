@@ -169,6 +169,7 @@ class Testbed:
         self.pods += 1
         pod = json.loads(self.kubectl("create -o json -f -", INJECTED_POD.read_text()))["metadata"]
         lock = {"lock": f"lock-{self.pods}", "mode": "Leader", "leaseDuration": "10s", "nodeSet": nodes}
+        lock["idleUntil"] = "Asked"
         self.write(f"{pod['name']}/locks/lock-{self.pods}.json", json.dumps(lock))
         self.write("labels", 'app="till"\n')
         return {

@@ -2,6 +2,8 @@ package dev.holdfast.sidecar;
 
 import static java.util.stream.Collectors.toMap;
 
+import dev.holdfast.contract.LockFile.IdleUntil;
+import dev.holdfast.contract.LockMode;
 import dev.holdfast.contract.PodContract;
 import dev.holdfast.contract.ResignRequest;
 import dev.holdfast.contract.SidecarVariables;
@@ -319,7 +321,10 @@ public final class SidecarMain {
 
     private void serve() throws InterruptedException {
         boolean hasSavedLeases = savedState.resume(() -> locks.resumeSavedLeases(metrics));
-        ApiServer api = createApiServer().onApplicationRequest(podWatch::onApplicationActivity);
+        ApiServer api = createApiServer().onApplicationRequest(() -> {
+            podWatch.onApplicationActivity();
+            podConditions.ifPresent(PodConditions::onApplicationRequest);
+        });
         HealthServer health = createHealthServer()
                 .onPreStopHook(podTermination::onPreStopHook)
                 .exposeClusterHolderRoute(api);
@@ -347,11 +352,8 @@ public final class SidecarMain {
             log.warn(startPolicy.formatNoLocksWarning(KUBECTL_DEBUG_POD_NO_LOCKS_MESSAGE));
             return;
         }
-        // The holder of a saved lease must learn at once whether its pod is terminating. An application that starts
-        // only
-        // with its locks waits for an annotation, so its first lease needs the API server.
-        if (!hasSavedLeases
-                && startPolicy.locksRequiredForStartup(locks.leaderElections()).isEmpty()) {
+        // The holder of a saved lease must learn at once whether its pod is terminating.
+        if (!hasSavedLeases && !doesWorkWaitForPodCondition()) {
             Duration startupTime = Duration.ofNanos(environment.now().leastSince(createdAt));
             podConditions.ifPresent(maintained -> maintained.delayFirstPatch(startupTime));
         }
@@ -363,6 +365,14 @@ public final class SidecarMain {
         podConditions.ifPresent(pod -> locks.watchWhetherPodIsMarkedUnreachable(pod, environment));
         configWatch.start();
         cpuWatch.start();
+    }
+
+    /** Whether the application's start, a Service or a readiness gate may depend on the sidecar's report. */
+    private boolean doesWorkWaitForPodCondition() {
+        return !startPolicy.locksRequiredForStartup(locks.leaderElections()).isEmpty()
+                || config.locks().stream()
+                        .filter(lock -> lock.mode() == LockMode.Leader)
+                        .anyMatch(lock -> !lock.idleUntil().equals(Optional.of(IdleUntil.Asked)));
     }
 
     private ApiServer createApiServer() {

@@ -143,7 +143,7 @@ public final class PodConditions implements OwnPod {
 
     // The following times are in nanoseconds since this object was created.
 
-    private long firstPatchAtNanos;
+    private volatile long firstPatchAtNanos;
     private long retryAtNanos;
     private long debouncedPatchAtNanos = NEVER;
     private long nextResyncAtNanos;
@@ -310,8 +310,9 @@ public final class PodConditions implements OwnPod {
 
     /**
      * Delays the first patch, so that a new sidecar that is short of CPU spends it on the application's first lease.
-     * Connecting to the API server costs about as much CPU as connecting to Redis. Whatever needs the API server ends
-     * the delay: {@link #read}, {@link #setStartAllowed} and {@link #stop}. Call it before {@link #start}.
+     * Connecting to the API server costs about as much CPU as connecting to Redis. The application's first call ends
+     * the delay, and so does whatever needs the API server: {@link #read}, {@link #setStartAllowed} and {@link #stop}.
+     * Call it before {@link #start}.
      *
      * @param startupTime how long this process took to listen. It shows how much CPU the process gets, so the delay
      *     grows with it, up to {@link #MAX_FIRST_PATCH_DELAY}
@@ -319,6 +320,14 @@ public final class PodConditions implements OwnPod {
     public synchronized void delayFirstPatch(Duration startupTime) {
         firstPatchAtNanos = elapsedNanos()
                 + Math.min(FIRST_PATCH_DELAY_PER_STARTUP_TIME * startupTime.toNanos(), MAX_FIRST_PATCH_DELAY.toNanos());
+    }
+
+    /** Ends the delay of the first patch. Later calls take no lock. */
+    public void onApplicationRequest() {
+        if (firstPatchAtNanos != 0) {
+            firstPatchAtNanos = 0;
+            sendOrSchedulePatch();
+        }
     }
 
     /**
@@ -379,13 +388,13 @@ public final class PodConditions implements OwnPod {
         if (!isStarted || readers.isPodGone() || (finalPatchResult.isDone() && !mustPatchEvenIfUnchanged)) {
             return;
         }
+        changedLocks.forEach(this::refreshDesiredCondition);
         long now = elapsedNanos();
         if (now < firstPatchAtNanos && !mustPatchEvenIfUnchanged) {
             nextPatchTimer = environment.after(firstPatchAtNanos - now, this::sendOrSchedulePatch);
             return;
         }
         firstPatchAtNanos = 0;
-        changedLocks.forEach(this::refreshDesiredCondition);
         if (inFlightPatch != null) {
             // Abandon the request in flight if it reports a lock as held that has since been lost. The loss must be
             // reported now, and that response may never come. A CPU-starved sidecar waits instead, because abandoning

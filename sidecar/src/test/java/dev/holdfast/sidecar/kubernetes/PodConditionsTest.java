@@ -121,6 +121,16 @@ class PodConditionsTest {
     }
 
     @Test
+    void firstCallOfTheApplicationEndsTheDelayOfTheFirstPatch() {
+        conditions.delayFirstPatch(Duration.ofHours(1));
+        start();
+        become(holds(7));
+        assertThat(pod.patches).isEmpty();
+        conditions.onApplicationRequest();
+        assertThat(pod.last()).isEqualTo(holds(7));
+    }
+
+    @Test
     void readBeforeTheStartIsNotDelayed() {
         CompletableFuture<PodView> view = conditions.read();
         conditions.delayFirstPatch(Duration.ofHours(1));
