@@ -1,11 +1,12 @@
 """Measures the CPU time that a sidecar uses from its start until its application has the first lease.
 
-    python3 benchmarks/python/first_lease.py [--rounds N] [--millicores N] IMAGE[@CURVE]...
+    python3 benchmarks/python/first_lease.py [--rounds N] [--millicores N] [--profile NAME] IMAGE[@CURVE]...
 
 Each IMAGE is a copy of sidecar/target/image, made with "cp -a". The images take turns. Each sidecar has one Leader
 lock on three Redis nodes with TLS, and a pod in a real API server. Needs Linux, and java, openssl, redis-server, etcd,
 kube-apiserver and kubectl on the PATH. --millicores starves the sidecar with a CPU quota, and needs root.
-CURVE is that of the Redis certificates: P-384 as for a new node set, or P-256.
+CURVE is that of the Redis certificates: P-384 as for a new node set, or P-256. The profile has the Java
+options: keys as for a pod with a Mutex lock, or elections.
 """
 
 import argparse
@@ -210,17 +211,18 @@ class Testbed:
                 sidecar.kill()
 
 
-def container_command(image: Path) -> list[str]:
+def container_command(image: Path, profile: str) -> list[str]:
     app = image / "layer/app"
     options = (app / "java.args").read_text().replace("/app/", f"{app}/").splitlines()
-    profile = f"@{app}/profiles/elections/profile.args"
-    return [str(image / "java/bin/java"), *options, profile, "dev.holdfast.sidecar.SidecarMain"]
+    options.append(f"@{app}/profiles/{profile}/profile.args")
+    return [str(image / "java/bin/java"), *options, "dev.holdfast.sidecar.SidecarMain"]
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
     parser.add_argument("--rounds", type=int, default=11)
     parser.add_argument("--millicores", type=int)
+    parser.add_argument("--profile", default="keys")
     parser.add_argument("images", nargs="+")
     arguments = parser.parse_args()
     samples: dict[str, list[dict[str, float]]] = {label: [] for label in arguments.images}
@@ -231,7 +233,8 @@ def main() -> None:
         for label in samples:
             path, _, curve = label.partition("@")
             image = Path(path).resolve()
-            sidecars[label] = prefix + container_command(image), testbed.start_node_set(image, curve or "P-384")
+            command = prefix + container_command(image, arguments.profile)
+            sidecars[label] = command, testbed.start_node_set(image, curve or "P-384")
         for _ in range(arguments.rounds):
             for label, (command, nodes) in sidecars.items():
                 # The kubelet probes once a second, in which a starved sidecar gets 50 ms of CPU.

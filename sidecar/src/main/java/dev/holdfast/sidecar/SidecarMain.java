@@ -323,7 +323,8 @@ public final class SidecarMain {
         boolean hasSavedLeases = savedState.resume(() -> locks.resumeSavedLeases(metrics));
         ApiServer api = createApiServer().onApplicationRequest(() -> {
             podWatch.onApplicationActivity();
-            podConditions.ifPresent(PodConditions::onApplicationRequest);
+            podConditions.ifPresent(maintained ->
+                    maintained.onApplicationRequest(() -> StartupQuorumGate.hasQuorums(enginesByNodeSetUid.values())));
         });
         HealthServer health = createHealthServer()
                 .onPreStopHook(podTermination::onPreStopHook)

@@ -29,9 +29,13 @@ final class StartupQuorumGate {
     /** Returns why the application must not start yet; empty if it may start. */
     Optional<String> startupBlockReason(Collection<Redlock> nodeSets) {
         boolean hasTimedOut = environment.now().leastSince(startedAt) >= MAX_STARTUP_DELAY.toNanos();
-        return hasTimedOut || nodeSets.stream().allMatch(StartupQuorumGate::hasQuorum)
+        return hasTimedOut || hasQuorums(nodeSets)
                 ? Optional.empty()
                 : Optional.of("the sidecar has not reached a quorum of its Redis nodes yet");
+    }
+
+    static boolean hasQuorums(Collection<Redlock> nodeSets) {
+        return nodeSets.stream().allMatch(StartupQuorumGate::hasQuorum);
     }
 
     private static boolean hasQuorum(Redlock nodeSet) {

@@ -322,9 +322,9 @@ public final class PodConditions implements OwnPod {
                 + Math.min(FIRST_PATCH_DELAY_PER_STARTUP_TIME * startupTime.toNanos(), MAX_FIRST_PATCH_DELAY.toNanos());
     }
 
-    /** Ends the delay of the first patch. Later calls take no lock. */
-    public void onApplicationRequest() {
-        if (firstPatchAtNanos != 0) {
+    /** Ends the delay of the first patch, unless the call still waits for Redis. Later calls take no lock. */
+    public void onApplicationRequest(BooleanSupplier isRedisConnected) {
+        if (firstPatchAtNanos != 0 && isRedisConnected.getAsBoolean()) {
             firstPatchAtNanos = 0;
             sendOrSchedulePatch();
         }

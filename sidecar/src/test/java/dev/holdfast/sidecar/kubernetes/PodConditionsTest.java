@@ -121,12 +121,13 @@ class PodConditionsTest {
     }
 
     @Test
-    void firstCallOfTheApplicationEndsTheDelayOfTheFirstPatch() {
+    void firstCallThatRedisCanServeEndsTheDelayOfTheFirstPatch() {
         conditions.delayFirstPatch(Duration.ofHours(1));
         start();
         become(holds(7));
+        conditions.onApplicationRequest(() -> false);
         assertThat(pod.patches).isEmpty();
-        conditions.onApplicationRequest();
+        conditions.onApplicationRequest(() -> true);
         assertThat(pod.last()).isEqualTo(holds(7));
     }
 
