@@ -207,6 +207,12 @@ class UpgradesE2eTest {
                         .at("/spec/tls")
                         .asText())
                 .isEqualTo("Off");
+        await("the Mutex lock keeps the limit of its node set")
+                .atMost(PATIENCE)
+                .until(() -> kube.resource("holdfast.dev/v1alpha1", "DistributedLock", "orders")
+                        .at("/status/conditions")
+                        .findValuesAsText("type")
+                        .contains("LeaseLimitInherited"));
         assertSuspended();
     }
 
