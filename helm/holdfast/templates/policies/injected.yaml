@@ -30,7 +30,7 @@ spec:
       message: >-
         this pod has the label holdfast.dev/inject but no Holdfast sidecar;
         check that the operator runs (kubectl -n {{ .Release.Namespace }} get deployment holdfast-operator)
-        and that the API server reaches its pods on port {{ int .Values.webhook.port }}.
+        and that the API server reaches its pods on port {{ int .Values.webhook.port }}. If only some pods are refused, the webhook has probably timed out.
         Pods {{ if .Values.watchNamespaces }}outside the namespaces {{ join ", " .Values.watchNamespaces }}{{ else }}in kube-system, kube-node-lease and {{ .Release.Namespace }}{{ end }} never get a sidecar
       reason: Forbidden
 ---

@@ -708,7 +708,7 @@ spec:
       message: >-
         this pod has the label holdfast.dev/inject but no Holdfast sidecar;
         check that the operator runs (kubectl -n holdfast-system get deployment holdfast-operator)
-        and that the API server reaches its pods on port 9443.
+        and that the API server reaches its pods on port 9443. If only some pods are refused, the webhook has probably timed out.
         Pods in kube-system, kube-node-lease and holdfast-system never get a sidecar
       reason: Forbidden
 ---

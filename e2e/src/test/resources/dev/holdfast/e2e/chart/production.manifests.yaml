@@ -1538,7 +1538,7 @@ spec:
       message: >-
         this pod has the label holdfast.dev/inject but no Holdfast sidecar;
         check that the operator runs (kubectl -n holdfast-system get deployment holdfast-operator)
-        and that the API server reaches its pods on port 9443.
+        and that the API server reaches its pods on port 9443. If only some pods are refused, the webhook has probably timed out.
         Pods outside the namespaces shop, billing never get a sidecar
       reason: Forbidden
 ---

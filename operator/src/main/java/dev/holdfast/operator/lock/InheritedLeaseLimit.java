@@ -13,7 +13,7 @@ import java.util.Optional;
  * Recognizes a Mutex lock that keeps the lease limit of its node set. Up to format 7, that was the limit of each lock
  * without {@code maxLeaseDuration}, so its callers may depend on it.
  *
- * <p>The evidence is a lock file without a limit, which outlasts a restore and a replaced manifest. A condition repeats
+ * <p>The evidence is a lock file without a limit, which outlasts a replaced manifest. A condition repeats
  * it for users, and for the time when the Secret is missing. The operator does not write the limit into the spec, where
  * it would conflict with a server-side apply of the shorter limit that users should set.
  */
