@@ -157,7 +157,7 @@ var troubleScenarios = map[string]troubleScenario{
 // entriesWithoutScenario are the other entries of the page: normal states, the ends of past terms, and what no object of the cluster shows.
 const entriesWithoutScenario = "HeldInAnotherCluster|NoHolder|Held|HeldPerKey|Campaigning|OnDemand|Applied|LeftToSidecars|" +
 	"HandedOver|PodDeleted|Unhealthy|LostQuorum|Vanished|Released|Unknown|Requests go to a proxy.|Symptoms|Events|" +
-	`"missing value for HOLDFAST_MAY_START"`
+	`"missing value for HOLDFAST_MAY_START"|Redis logs "Error accepting a client connection" twelve times a minute.`
 
 func TestStatusWhyAndCheckNameEachCauseOnce(t *testing.T) {
 	for names, each := range troubleScenarios {
