@@ -135,7 +135,7 @@ var troubleScenarios = map[string]troubleScenario{
 	"HandOverDelayed":                                     lockConditionScenario(true, healthyExample, "True", "Degraded"),
 	"HolderIdle|NoHealthyPod|TargetPortMissing":           lockConditionScenario(true, healthyExample, "True", "Degraded"),
 
-	"HolderNotRunning": lockConditionScenario(true, healthyExample, "True", "Degraded"),
+	"HolderNotRunning|HolderNotRenewing":                lockConditionScenario(true, healthyExample, "True", "Degraded"),
 	"Suspending|HandingOver|LeaseExpiring|PodKeepsLock": lockConditionScenario(true, "a pod still holds a lock that should pause", "False", "Suspended"),
 	"NoStandby": lockConditionScenario(true, active, "False", "StandbyReady"),
 	"HandOverRequested|HandOverFailed|UnknownCluster":         lockConditionScenario(false, active, "False", "HandedOver"),

@@ -121,7 +121,7 @@ func (l Lock) IsPaused() bool {
 }
 
 // holderFaultReasons are the reasons of the Degraded condition that concern a single holder.
-var holderFaultReasons = []Reason{HolderNotRunning, HolderWithoutWorker, HolderNotReady, HolderIdle, TargetPortMissing}
+var holderFaultReasons = []Reason{HolderNotRunning, HolderNotRenewing, HolderWithoutWorker, HolderNotReady, HolderIdle, TargetPortMissing}
 
 // RedisContradictsSidecarReport reports whether the operator has found that the lock's state in Redis contradicts what
 // this pod's sidecar last reported.

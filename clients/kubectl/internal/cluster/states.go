@@ -34,6 +34,7 @@ const (
 	HandOverFailed       Reason = "HandOverFailed"
 	HolderIdle           Reason = "HolderIdle"
 	HolderNotReady       Reason = "HolderNotReady"
+	HolderNotRenewing    Reason = "HolderNotRenewing"
 	HolderNotRunning     Reason = "HolderNotRunning"
 	HolderWithoutWorker  Reason = "HolderWithoutWorker"
 	MajorityOnOneMachine Reason = "MajorityOnOneMachine"

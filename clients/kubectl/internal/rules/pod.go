@@ -45,10 +45,7 @@ const (
 	exitCodePortInUse = 3
 )
 
-const (
-	noWorkerMessage    = "all its workers have ended or are silent"
-	probeFailedMessage = "its sidecar has just failed a liveness probe"
-)
+const noWorkerMessage = "all its workers have ended or are silent"
 
 // PodVerdict is the diagnosis of one pod for one lock: its state, and the reason.
 type PodVerdict struct {
@@ -116,8 +113,8 @@ func (d podDiagnoser) diagnose() PodVerdict {
 		return brokenVerdict(fmt.Sprintf("its sidecar has ended with code %d", sidecar.Terminated.ExitCode), d.logsCommand(cluster.SidecarName))
 	case sidecar.Running == nil:
 		return d.startingOrBroken("its sidecar has not started", d.describePodCommand())
-	case d.hasSidecarJustFailedProbe():
-		return brokenVerdict(probeFailedMessage, d.describePodCommand())
+	case pod.SidecarProbeFailedAt.After(sidecar.Running.StartedAt) && d.now.Sub(pod.SidecarProbeFailedAt) < probeFailureLifetime:
+		return brokenVerdict("its sidecar has just failed a liveness probe", d.describePodCommand())
 	case d.lock.IsMutex() && d.lock.Condition("Ready").Reason == cluster.NodeSetReplaced:
 		return d.markBrokenIfAppContainerFails(PodVerdict{State: PodWaiting, Why: "the lock's Redis nodes were replaced, so it may get no keys"})
 	case d.lock.IsMutex() && pod.LockCondition(d.lock.Metadata.Name).Reason == cluster.KeyStuck:
@@ -126,11 +123,6 @@ func (d podDiagnoser) diagnose() PodVerdict {
 		return d.markBrokenIfAppContainerFails(PodVerdict{State: PodStandby, Why: "acquires keys on demand"})
 	}
 	return d.diagnoseFromCondition()
-}
-
-func (d podDiagnoser) hasSidecarJustFailedProbe() bool {
-	running, failedAt := d.pod.SidecarStatus().State.Running, d.pod.SidecarProbeFailedAt
-	return running != nil && failedAt.After(running.StartedAt) && d.now.Sub(failedAt) < probeFailureLifetime
 }
 
 // diagnoseMissingInjection returns a verdict and true if the pod lacks the inject label or the sidecar.
@@ -214,9 +206,6 @@ func (d podDiagnoser) diagnoseHolder(since time.Time) PodVerdict {
 		held.Why = FormatShards(d.lock.ShardsOf(d.pod.Metadata.Name))
 	}
 	fault, next := d.findFailingContainer()
-	if fault == "" && d.hasSidecarJustFailedProbe() {
-		fault, next = probeFailedMessage, d.describePodCommand()
-	}
 	if fault == "" && d.pod.SidecarLacksCPU(d.lock.Metadata.Name) {
 		fault, next = "its sidecar lacks CPU; "+d.sidecarCPUAdvice(), d.logsCommand(cluster.SidecarName)
 	}

@@ -180,7 +180,7 @@ func (f *snapshotSource) snapshot(waitForFirstPoll bool) snapshot {
 }
 
 // podsWithProbeFailures returns the pods, each with its sidecar's last failed liveness probe. Nothing else shows that a
-// sidecar is frozen, unless another pod takes its lock.
+// sidecar without a term is frozen.
 func (f *snapshotSource) podsWithProbeFailures() []cluster.Pod {
 	pods := maps.Clone(f.pods.byUID)
 	for _, event := range f.sidecarWarnings.byUID {

@@ -282,21 +282,6 @@ test("a frozen sidecar of a Mutex lock is marked while it fails its liveness pro
   ]);
 });
 
-test("a holder whose sidecar is frozen needs attention, although no pod takes over", async () => {
-  await open([
-    ...lockWithPods("shop/pay", { turns: [["a", 9]] }),
-    {
-      kind: "Event",
-      metadata: { namespace: "shop", uid: "Event a" },
-      involvedObject: { uid: "Pod shop/a" },
-      message: "Liveness probe failed: context deadline exceeded",
-      lastTimestamp: new Date().toISOString(),
-    },
-  ]);
-
-  await tab.shows(".needs-you .pods-of-lock td:nth-child(3)", /but its sidecar has just failed a liveness probe/);
-});
-
 test("64 shards have one lane and a map, which marks those without an owner by sign and edge", async () => {
   await open(shardedLock("shop/orders", 64, ["gone", "a", "b"], [40, 41]));
 

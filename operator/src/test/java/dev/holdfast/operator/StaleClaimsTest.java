@@ -148,6 +148,23 @@ class StaleClaimsTest {
     }
 
     @Test
+    void holderThatStopsRenewingDegradesItsLockButKeepsItsTraffic() throws Exception {
+        team.createReadyLock("lone", "{leaseDuration: 3s, exposure: {service: {ports: [{port: 80}]}}}");
+        run("lone-1", "lone", "10.1.1.9");
+        // Redis has no entry for this token, as after the lease of a frozen sidecar has expired.
+        pods.reportAcquired("lone-1", "lone", 7);
+
+        await().atMost(AWAIT_TIMEOUT.plusSeconds(30))
+                .until(() -> shop.status("lone").orElseThrow().degradedPods(), List.of("lone-1")::equals);
+
+        assertThat(shop.lockCondition("lone", "Degraded").getReason()).isEqualTo("HolderNotRenewing");
+        assertThat(shop.endpoints("lone")).containsExactly("10.1.1.9");
+        pods.reportCampaigning("lone-1", "lone");
+        await().atMost(AWAIT_TIMEOUT)
+                .until(() -> shop.status("lone").orElseThrow().degradedPods() == null);
+    }
+
+    @Test
     void lockThatWaitsToMoveIsCheckedOnTheExternalNodesThatItsPodsUse() throws Exception {
         List<String> locks = List.of("with-file", "without-file");
         List<Lease> leases = new ArrayList<>();

@@ -51,6 +51,12 @@ final class ClaimTracker {
      */
     private static final Duration MIN_TIME_TO_KEEP_TRAFFIC_AFTER_RENEWAL = Duration.ofSeconds(6);
 
+    /**
+     * The minimum time without a renewal on Redis before a holder counts as stalled. It lets a standby take over first,
+     * and a sidecar restart.
+     */
+    private static final Duration MIN_TIME_TO_COUNT_AS_STALLED = Duration.ofSeconds(30);
+
     final NodeSetInUse nodeSet;
 
     private ReportSnapshot latestReports = new ReportSnapshot(Duration.ofSeconds(1), 0, Set.of(), Map.of());
@@ -78,6 +84,18 @@ final class ClaimTracker {
      * is alive, because Redis also names a holder that has crashed.
      */
     private final Map<String, Long> lastUnreportedRenewalNanosByPod = new HashMap<>();
+
+    /** What the reads of Redis have last shown of each lease that a pod reports. */
+    private final Map<ReportedClaim, Renewal> renewalsByClaim = new HashMap<>();
+
+    /**
+     * The last renewal of a reported lease.
+     *
+     * @param sequenceNumber empty if Redis shows no lease
+     * @param seenAtNanos when a read first showed that
+     * @param isStalled whether a much later read has still shown the same
+     */
+    private record Renewal(Optional<Long> sequenceNumber, long seenAtNanos, boolean isStalled) {}
 
     private record ReportedClaim(String pod, int slot, long token) {
         static ReportedClaim of(HeldLease heldLease) {
@@ -149,6 +167,7 @@ final class ClaimTracker {
         Map<String, PodReport> before = latestReports.reportsByPod;
         recheckAtNanosBySuspectedStaleClaim.keySet().retainAll(claims);
         confirmedStaleClaims.retainAll(claims);
+        renewalsByClaim.keySet().retainAll(claims);
         for (Set<String> names : List.of(
                 suspectedUnreportedLeasesByPod.keySet(), unreportedHolders, lastUnreportedRenewalNanosByPod.keySet())) {
             names.removeIf(pod -> !reportsByPod.containsKey(pod)
@@ -158,9 +177,17 @@ final class ClaimTracker {
         latestReports =
                 new ReportSnapshot(leaseDuration, Math.max(slotCount, claimed), claims, Map.copyOf(reportsByPod));
         return pods.withRedisCheckResults(
-                heldLease -> confirmedStaleClaims.contains(ReportedClaim.of(heldLease)),
-                unreportedHolders,
-                renewingUnreportedHolders());
+                        heldLease -> confirmedStaleClaims.contains(ReportedClaim.of(heldLease)),
+                        unreportedHolders,
+                        renewingUnreportedHolders())
+                .withStalledHolders(stalledHolders());
+    }
+
+    private Set<String> stalledHolders() {
+        return renewalsByClaim.entrySet().stream()
+                .filter(entry -> entry.getValue().isStalled)
+                .map(entry -> entry.getKey().pod)
+                .collect(toUnmodifiableSet());
     }
 
     private Set<String> renewingUnreportedHolders() {
@@ -229,13 +256,13 @@ final class ClaimTracker {
      * suspected, and confirms those that have outlasted their grace period.
      *
      * @param reportsBeforeRead the leases that the pods reported when the read began
-     * @return whether the confirmed stale claims, the unreported holders, or those of them that still renew have
-     *     changed, so that the lock must be reconciled again
+     * @return whether the confirmed stale claims, the stalled holders, the unreported holders, or those of them that
+     *     still renew have changed, so that the lock must be reconciled again
      */
     synchronized boolean completeRedisRead(
             ReportSnapshot reportsBeforeRead, LockEntriesSnapshot.LockSlots slotsOnRedis, long now) {
         long began = lastReadStartNanos.orElseThrow();
-        boolean hasChanged = false;
+        boolean hasChanged = recordRenewals(reportsBeforeRead, slotsOnRedis, began, now);
         for (ReportedClaim claim : reportsBeforeRead.claims) {
             if (!latestReports.claims.contains(claim)
                     || !slotsOnRedis.hasTermEnded(claim.slot, claim.pod, claim.token)) {
@@ -267,6 +294,27 @@ final class ClaimTracker {
             }
         }
         return hasChanged || !renewed.equals(renewingUnreportedHolders());
+    }
+
+    /**
+     * Notes which reported leases have been renewed, and returns whether the stalled holders have changed. Their claims
+     * are not withdrawn, because a missing entry proves nothing: the holder's next renewal may restore it.
+     */
+    private boolean recordRenewals(
+            ReportSnapshot reports, LockEntriesSnapshot.LockSlots slotsOnRedis, long began, long now) {
+        Set<String> before = stalledHolders();
+        long limit = maxNanos(MIN_TIME_TO_COUNT_AS_STALLED, reports.leaseDuration);
+        for (ReportedClaim claim : reports.claims) {
+            Optional<Long> shown = slotsOnRedis.lease(claim.slot).map(LockEntriesSnapshot.StoredLease::renewalSequence);
+            Renewal last = renewalsByClaim.get(claim);
+            // An entry that expires is no renewal.
+            renewalsByClaim.put(
+                    claim,
+                    last == null || (shown.isPresent() && !shown.equals(last.sequenceNumber))
+                            ? new Renewal(shown, now, false)
+                            : new Renewal(last.sequenceNumber, last.seenAtNanos, began - last.seenAtNanos >= limit));
+        }
+        return !before.equals(stalledHolders());
     }
 
     /**

@@ -34,6 +34,7 @@ import java.util.stream.Stream;
  *   <li>A hand-over has waited for a holder's work for over a minute.
  *   <li>Pods lack the readiness gate.
  *   <li>Calls have waited for one lease of a key for over a minute.
+ *   <li>A holder's sidecar has stopped renewing its lease.
  * </ul>
  *
  * @param affectedPods the value of {@code status.degradedPods}
@@ -66,7 +67,19 @@ record DegradedCondition(String reason, String message, List<String> affectedPod
                 .or(() -> outage.map(Outage::condition))
                 .or(() -> detectDelayedHandOver(pods))
                 .or(() -> detectMissingReadinessGate(spec, pods))
-                .or(() -> detectStuckKey(spec, pods));
+                .or(() -> detectStuckKey(spec, pods))
+                .or(() -> detectStalledHolder(pods));
+    }
+
+    private static Optional<DegradedCondition> detectStalledHolder(LockHolders pods) {
+        return pods.holderPods().stream()
+                .filter(pod -> pods.stalledHolders().contains(pod.getMetadata().getName()))
+                .findFirst()
+                .map(
+                        pod -> forProblemOfHolder(
+                                "HolderNotRenewing",
+                                pod,
+                                "Redis shows no renewal of its lease, and no other pod takes over; its sidecar may be frozen or cut off, so delete the pod"));
     }
 
     /**
@@ -97,7 +110,9 @@ record DegradedCondition(String reason, String message, List<String> affectedPod
 
     /** Computes the condition of a lock with shards. */
     static Optional<DegradedCondition> ofShards(LockHolders pods) {
-        return detectPodsNotReporting(pods).or(() -> detectDelayedHandOver(pods));
+        return detectPodsNotReporting(pods)
+                .or(() -> detectDelayedHandOver(pods))
+                .or(() -> detectStalledHolder(pods));
     }
 
     private static Optional<DegradedCondition> detectDelayedHandOver(LockHolders pods) {

@@ -156,6 +156,40 @@ class ClaimTrackerTest {
         assertThat(compare().podNamesContradictedByRedis()).isEmpty();
     }
 
+    @ParameterizedTest
+    @ValueSource(ints = {1, 10, 600})
+    void holderThatDoesNotRenewIsStalledButKeepsItsClaimUntilItRenewsAgain(int seconds) {
+        lease = Duration.ofSeconds(seconds);
+        Duration limit = Duration.ofSeconds(Math.max(30, seconds));
+        holder = "a";
+        hold("a", 1, 0);
+        assertThat(pass(limit.multipliedBy(2)).stalledHolders()).isEmpty();
+
+        renews = false;
+        assertThat(pass(limit.minus(TICK)).stalledHolders()).isEmpty();
+        LockHolders later = pass(lease.plusSeconds(1));
+
+        assertThat(later.stalledHolders()).containsExactly("a");
+        assertThat(later.leases()).hasSize(1);
+        assertThat(DegradedCondition.ofShards(later).orElseThrow().reason()).isEqualTo("HolderNotRenewing");
+        renews = true;
+        assertThat(pass(lease).stalledHolders()).isEmpty();
+    }
+
+    @Test
+    void missingEntryStallsItsHolderOnlyIfAQuorumShowsThat() {
+        hold("a", 1, 1);
+        pass(lease);
+        hasQuorum = false;
+        assertThat(pass(Duration.ofMinutes(5)).stalledHolders()).isEmpty();
+
+        hasQuorum = true;
+        assertThat(pass(lease).stalledHolders()).containsExactly("a");
+
+        hold("a", 2, 1);
+        assertThat(compare().stalledHolders()).isEmpty();
+    }
+
     @Test
     void holderThatHasCrashedOrHandsOverIsNotSilent() {
         holder = "a";

@@ -131,7 +131,8 @@ public final class HandoverRequester {
                 pods.allPods(),
                 pods.contradictedLeases(),
                 pods.unreportedHolders(),
-                pods.renewingUnreportedHolders());
+                pods.renewingUnreportedHolders(),
+                pods.stalledHolders());
     }
 
     private static boolean isAlreadyRequested(Succession succession, PlannedHandover plannedHandover) {

@@ -50,6 +50,7 @@ import org.jspecify.annotations.Nullable;
  * @param unreportedHolders the names of the pods that have a lease on Redis but do not report it
  * @param renewingUnreportedHolders those pods of {@code unreportedHolders} that this replica has seen renew the lease within the last lease
  *     duration
+ * @param stalledHolders the names of the pods that report a lease which Redis has long shown as missing or not renewed
  */
 public record LockHolders(
         String lockName,
@@ -59,7 +60,8 @@ public record LockHolders(
         Collection<Pod> allPods,
         List<HeldLease> contradictedLeases,
         Set<String> unreportedHolders,
-        Set<String> renewingUnreportedHolders) {
+        Set<String> renewingUnreportedHolders,
+        Set<String> stalledHolders) {
 
     /**
      * The message that the operator writes into a pod's condition when Redis shows that the pod's reported lease has
@@ -91,7 +93,7 @@ public record LockHolders(
             List<Pod> staleClaimants,
             List<Pod> livePods,
             Collection<Pod> allPods) {
-        this(lock, leases, staleClaimants, livePods, allPods, List.of(), Set.of(), Set.of());
+        this(lock, leases, staleClaimants, livePods, allPods, List.of(), Set.of(), Set.of(), Set.of());
     }
 
     public static LockHolders of(String lock, Collection<Pod> pods) {
@@ -128,7 +130,8 @@ public record LockHolders(
                 allPods,
                 contradictedLeases,
                 unreportedHolders,
-                renewingUnreportedHolders);
+                renewingUnreportedHolders,
+                stalledHolders);
     }
 
     /**
@@ -146,7 +149,22 @@ public record LockHolders(
                 Stream.concat(contradictedLeases.stream(), leases.stream().filter(hasEnded))
                         .toList(),
                 Set.copyOf(unreportedPods),
-                Set.copyOf(renewingPods));
+                Set.copyOf(renewingPods),
+                stalledHolders);
+    }
+
+    /** Returns a copy with these {@link #stalledHolders}. They keep their leases. */
+    public LockHolders withStalledHolders(Set<String> pods) {
+        return new LockHolders(
+                lockName,
+                leases,
+                staleClaimants,
+                livePods,
+                allPods,
+                contradictedLeases,
+                unreportedHolders,
+                renewingUnreportedHolders,
+                Set.copyOf(pods));
     }
 
     /**
