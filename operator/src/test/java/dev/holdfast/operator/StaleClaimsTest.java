@@ -11,6 +11,7 @@ import dev.holdfast.contract.ShardReport.OwnedShard;
 import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.DistributedLockStatus.Holder;
 import dev.holdfast.redlock.Acquisition.Acquired;
+import dev.holdfast.redlock.InternalRedlock;
 import dev.holdfast.redlock.Lease;
 import dev.holdfast.redlock.Lock;
 import dev.holdfast.redlock.Redlock;
@@ -230,7 +231,7 @@ class StaleClaimsTest {
     /** The locks that the operator asks this pod to leave to others. */
     static Set<String> unreachableFor(Redlock engine) {
         CompletableFuture<Optional<Map<String, Long>>> read = new CompletableFuture<>();
-        engine.unreachableMarksRoster().enlist("", Duration.ZERO, read::complete);
+        ((InternalRedlock) engine).unreachableMarksRoster().enlist("", Duration.ZERO, read::complete);
         return read.join().map(Map::keySet).orElse(Set.of("no quorum"));
     }
 

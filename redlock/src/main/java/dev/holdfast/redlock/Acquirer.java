@@ -13,7 +13,7 @@ interface Acquirer {
     /** Starts contending after this initial backoff. See {@link Contender#start(Duration)}. */
     void start(Duration initialBackoff);
 
-    /** Moves the waiter to the queue position of this priority and preference. See {@link Contender#stand}. */
+    /** Moves the waiter to the queue position of this priority and preference. See {@link InternalContender#stand}. */
     void setPriority(Standing standing, int preference, boolean isRequestingLock);
 
     /** Stops contending. A lease that was acquired is released. */
@@ -22,7 +22,7 @@ interface Acquirer {
     /** Stops contending, unless the listener has got a lease or is about to get one. */
     void stopWaiting();
 
-    /** Whether the waiting caller could acquire the lock now. See {@link Contender#isTakeable}. */
+    /** Whether the waiting caller could acquire the lock now. See {@link InternalContender#isTakeable}. */
     boolean isAcquirable();
 
     /** The holders of the slots that the caller waits for, as last reported by a quorum of nodes. */

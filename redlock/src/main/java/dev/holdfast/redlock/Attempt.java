@@ -49,7 +49,7 @@ final class Attempt {
     private final RecordWatch recordWatch;
     private final Tick ignoreObservationsBefore;
     private final String waiterId;
-    private final BiConsumer<Lease, Boolean> onAcquired;
+    private final BiConsumer<InternalLease, Boolean> onAcquired;
     private final ObjLongConsumer<Acquisition> onRefused;
     private final Vote[] votes;
     private final long[] grantedTokens;
@@ -65,7 +65,7 @@ final class Attempt {
 
     private boolean isOutcomeDecided;
     private boolean isOutcomeRecheckScheduled;
-    private @Nullable Lease acquiredLease;
+    private @Nullable InternalLease acquiredLease;
 
     /**
      * Creates an attempt, which does nothing until {@link #start}.
@@ -82,7 +82,7 @@ final class Attempt {
             RecordWatch watch,
             Tick ignoreObservationsBefore,
             String waiterId,
-            BiConsumer<Lease, Boolean> onAcquired,
+            BiConsumer<InternalLease, Boolean> onAcquired,
             ObjLongConsumer<Acquisition> onRefused) {
         this.engine = contenderContext.engine;
         this.observer = contenderContext.observer;
@@ -209,8 +209,8 @@ final class Attempt {
             // stored on a quorum of the current servers.
             if (!claim.sawReplacedServer() && engine.rules.acquiredInTime(timing, startedAt, now, remaining)) {
                 isOutcomeDecided = true;
-                Lease acquired =
-                        new Lease(engine, observer, new LeaseState(engine, claim, chosenFencingToken), recordWatch);
+                InternalLease acquired = new InternalLease(
+                        engine, observer, new LeaseState(engine, claim, chosenFencingToken), recordWatch);
                 acquiredLease = acquired;
                 onAcquired.accept(acquired, wasPreviousReleaseUngraceful);
             } else {

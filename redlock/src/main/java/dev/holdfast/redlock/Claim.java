@@ -54,7 +54,7 @@ final class Claim {
 
     private volatile long minSuccessorReservationMillis;
 
-    /** When the pin ends; empty if the lease was never {@linkplain Lease#pin pinned}. */
+    /** When the pin ends; empty if the lease was never {@linkplain InternalLease#pin pinned}. */
     volatile Optional<Tick> pinEnd = Optional.empty();
 
     /** The last acknowledgement of each node. The array is copy-on-write, because any thread may read it. */
@@ -320,7 +320,7 @@ final class Claim {
 
     /**
      * Sets the minimum time for which a release reserves the lock for a successor. Any thread may call it. See
-     * {@link Lease#reserveAtLeast}.
+     * {@link InternalLease#reserveAtLeast}.
      */
     void setMinSuccessorReservationMillis(long millis) {
         minSuccessorReservationMillis = millis;

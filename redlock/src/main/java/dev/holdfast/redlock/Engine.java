@@ -120,7 +120,7 @@ final class Engine {
         return environment.now();
     }
 
-    /** Validates the lock's lease duration and returns its timing. See {@link Redlock#check}. */
+    /** Validates the lock's lease duration and returns its timing. See {@link InternalRedlock#check}. */
     LeaseTiming validatedTiming(Lock lock) {
         if (lock.leaseDuration().compareTo(maxLeaseDuration) > 0) {
             throw new IllegalArgumentException("leaseDuration " + lock.leaseDuration() + " of lock " + lock.name()

@@ -30,7 +30,7 @@ final class LeaseResumption {
 
     // Only engine tasks use the fields below.
     private boolean hasResult;
-    private @Nullable Lease lease;
+    private @Nullable InternalLease lease;
 
     LeaseResumption(ContenderContext contenderContext, Lock lock, int slot, Listener listener, Executor callbacks) {
         this.contenderContext = contenderContext;
@@ -74,7 +74,7 @@ final class LeaseResumption {
      * Restores a saved lease. Returns empty if it has expired, or if this process has closed its lease file because it
      * is about to exit.
      */
-    private Optional<Lease> resume(LoadedLease loadedLease) {
+    private Optional<InternalLease> resume(LoadedLease loadedLease) {
         SavedLease saved = loadedLease.lease();
         Claim claim = new Claim(engine, contenderContext.claimRegistry, lock, saved);
         LeaseState state = new LeaseState(engine, claim, saved.token());
@@ -84,8 +84,8 @@ final class LeaseResumption {
             return Optional.empty();
         }
         state.restore(loadedLease, now);
-        Lease resumed =
-                new Lease(engine, contenderContext.observer, state, new RecordWatch(engine.rules, engine.nodeCount()));
+        InternalLease resumed = new InternalLease(
+                engine, contenderContext.observer, state, new RecordWatch(engine.rules, engine.nodeCount()));
         resumed.save(saved.callerState()); // Saves the new sequence number, in case this process dies too.
         if (state.isLeftToNextProcess()) {
             return Optional.empty();
@@ -96,7 +96,7 @@ final class LeaseResumption {
 
     private void deliverResultAndStartRenewing() {
         hasResult = true;
-        Lease resumed = lease;
+        InternalLease resumed = lease;
         Acquisition result = resumed == null ? new Acquisition.Cancelled() : new Acquisition.Acquired(resumed);
         callListener(() -> listener.onResult(result));
         if (resumed != null) {

@@ -24,7 +24,7 @@ public record LockRecord(String attempt, long operation, long leaseMillis) {
     static final String BLOCKED_AFTER_RELEASE_ATTEMPT_ID = "!";
 
     /**
-     * A lease adds this to its sequence number when it is {@linkplain Lease#pin pinned}. The mark needs no field in the
+     * A lease adds this to its sequence number when it is {@linkplain InternalLease#pin pinned}. The mark needs no field in the
      * record, so the scripts and clients of earlier releases handle such a record like any other.
      */
     static final long PINNED_SEQUENCE_OFFSET = 1L << 50;

@@ -7,7 +7,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The time at which this process expects to be killed, and the leases to notify when it is set. See
- * {@link Redlock#expireAfter}. Only engine tasks use it.
+ * {@link InternalRedlock#expireAfter}. Only engine tasks use it.
  */
 final class ProcessExitDeadline {
     /** One listener for each active lease. */

@@ -113,7 +113,7 @@ final class Quarantine {
         return status;
     }
 
-    /** The known failure causes of the unreachable nodes. See {@link Redlock#failureCauses}. */
+    /** The known failure causes of the unreachable nodes. See {@link InternalRedlock#failureCauses}. */
     List<FailureCause> failureCauses() {
         return failureCauses;
     }
@@ -152,7 +152,7 @@ final class Quarantine {
         externalNodeMembership.ifPresent(members -> members.setClusters(clusters));
     }
 
-    /** Enables shortened quarantines. See {@link Redlock#admitEarly}. */
+    /** Enables shortened quarantines. See {@link InternalRedlock#admitEarly}. */
     void enableShortenedQuarantines(EarlyAdmission admission) {
         earlyQuarantineEndPolicy = admission;
     }

@@ -39,7 +39,7 @@ final class QueueReader {
         this.claimRegistry = claimRegistry;
     }
 
-    /** Whether a waiter with a higher priority is queued. See {@link Redlock#isBetterWaiting}. */
+    /** Whether a waiter with a higher priority is queued. See {@link InternalRedlock#isBetterWaiting}. */
     CompletableFuture<Boolean> hasHigherPriorityWaiter(String slotName, Standing referencePriority) {
         return hasWaitersAhead(
                 slotName,
@@ -49,7 +49,7 @@ final class QueueReader {
     }
 
     /**
-     * Finds the first waiter whose application is requesting the lock; see {@link Redlock#findRequestingWaiter}. While all
+     * Finds the first waiter whose application is requesting the lock; see {@link InternalRedlock#findRequestingWaiter}. While all
      * waiters are idle, this costs one short request to each node.
      */
     CompletableFuture<Optional<String>> findWaiterWhoseAppWantsLock(String slotName) {

@@ -35,11 +35,4 @@ public interface RedlockObserver {
 
     /** Called when a lease has ended. {@code held} excludes any time after its validity expired. */
     default void ended(String lock, LeaseEvent.Ending ending, long held) {}
-
-    /**
-     * Called with each reply to a request. The reply is {@link Reply.Unreachable} if the node did not respond in time.
-     *
-     * @hidden
-     */
-    default void answered(int node, Request request, Reply reply, long took) {}
 }

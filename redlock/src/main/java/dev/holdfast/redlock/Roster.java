@@ -31,7 +31,7 @@ public final class Roster implements AutoCloseable {
 
     /**
      * Returns the name of the roster in which the operator lists the locks that this holder should hand over, because
-     * Kubernetes cannot reach its pod. See {@link Redlock#unreachableMarksRoster}.
+     * Kubernetes cannot reach its pod. See {@link InternalRedlock#unreachableMarksRoster}.
      */
     public static String unreachableMarksRosterName(String holder) {
         return "#unreachable@" + holder;

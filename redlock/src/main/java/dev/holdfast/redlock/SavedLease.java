@@ -25,7 +25,7 @@ import org.jspecify.annotations.Nullable;
  * @param acknowledgements the last acknowledgement of each node, in node order
  * @param keepForEndsAt present if the lease was released with {@code keepFor}: the time until which the nodes must refuse
  *     the lock
- * @param pinEnd present if the lease is {@linkplain Lease#pin pinned}. Releases without pins ignore such a lease,
+ * @param pinEnd present if the lease is {@linkplain InternalLease#pin pinned}. Releases without pins ignore such a lease,
  *     because of the additional bytes. Their renewals would remove the pin
  */
 record SavedLease(

@@ -30,7 +30,7 @@ import java.util.function.Predicate;
 
 /**
  * A file-backed store of leases, from which the next process on the same host can resume them. See
- * {@link Redlock#keepIn}. It works only on Linux, and for engines with a {@link SystemEnvironment}. Thread-safe.
+ * {@link InternalRedlock#keepIn}. It works only on Linux, and for engines with a {@link SystemEnvironment}. Thread-safe.
  *
  * <p>The directory should be on a memory file system, because the engine must not wait for a disk. A lease needs about
  * 0.5 KiB plus its note. A lease that does not fit is held as usual, but cannot be resumed.
@@ -40,7 +40,7 @@ import java.util.function.Predicate;
 public final class SavedLeases implements AutoCloseable {
 
     /**
-     * The maximum length, in characters, of the note that {@link Lease#save} stores with a lease.
+     * The maximum length, in characters, of the note that {@link InternalLease#save} stores with a lease.
      *
      * @hidden
      */
@@ -56,7 +56,7 @@ public final class SavedLeases implements AutoCloseable {
      * Describes a lease that an earlier process saved. It may have expired since then.
      *
      * @param leaseDuration the lease's duration, which a renewal may have increased
-     * @param note the text of the last {@link Lease#save}
+     * @param note the text of the last {@link InternalLease#save}
      * @hidden
      */
     public record Entry(String lock, int slot, Duration leaseDuration, String note) {}

@@ -106,7 +106,7 @@ final class SlotContender implements Acquirer {
     /** The timeout, counted from {@link #startedAt}. It is 0 for no wait, and {@code Long.MAX_VALUE} for no timeout. */
     private long timeoutNanos;
 
-    private @Nullable Lease lease;
+    private @Nullable InternalLease lease;
     private Acquisition lastRefusal = new Acquisition.Cancelled();
 
     /** The timer that next checks whether to attempt the lock, or that retries after a refusal that may be spurious. */
@@ -356,7 +356,7 @@ final class SlotContender implements Acquirer {
         return true;
     }
 
-    private void onAcquired(Lease acquired, boolean wasPreviousReleaseUngraceful) {
+    private void onAcquired(InternalLease acquired, boolean wasPreviousReleaseUngraceful) {
         if (state == State.FINISHED) {
             acquired.release("", Departure.UNREPORTED);
             return;
@@ -375,18 +375,18 @@ final class SlotContender implements Acquirer {
         deliverLease(acquired);
     }
 
-    private void onLockDelayElapsed(Lease acquired) {
+    private void onLockDelayElapsed(InternalLease acquired) {
         if (state == State.IN_LOCK_DELAY && lease == acquired && acquired.isHeld()) {
             deliverLease(acquired);
         }
     }
 
-    private void deliverLease(Lease acquired) {
+    private void deliverLease(InternalLease acquired) {
         acquired.markDeliveredToCaller();
         finish(new Acquisition.Acquired(acquired));
     }
 
-    private void onLeaseEvent(Lease sourceLease, LeaseEvent event) {
+    private void onLeaseEvent(InternalLease sourceLease, LeaseEvent event) {
         boolean isOver = event instanceof LeaseEvent.Ended;
         if (state == State.ACQUIRED) {
             callListener(() -> listener.onLease(event));
@@ -548,7 +548,7 @@ final class SlotContender implements Acquirer {
             Duration until =
                     Duration.ofNanos(recordWatch.nanosUntilAcquirable(queuedWaiter.waiterId(), startedAt, now));
             endWait(
-                    until.equals(WaitMode.FOREVER)
+                    until.equals(Contender.FOREVER)
                             ? lastRefusal
                             : Attempt.determineRefusal(engine, recordWatch, startedAt, until)
                                     .orElse(lastRefusal));
@@ -632,7 +632,7 @@ final class SlotContender implements Acquirer {
         }
         boolean isAcquired = acquisition instanceof Acquisition.Acquired;
         boolean hasStarted = state != State.NEW;
-        Lease delayed = state == State.IN_LOCK_DELAY && !isAcquired ? lease : null;
+        InternalLease delayed = state == State.IN_LOCK_DELAY && !isAcquired ? lease : null;
         state = isAcquired ? State.ACQUIRED : State.FINISHED;
         cancelNextAction();
         cancelTimeout(); // The timer would keep a finished contender in memory.

@@ -272,7 +272,7 @@ final class SlotSearch implements Acquirer, SlotScanner.Reader, SlotWatchLimiter
             case Acquisition.HeldByAnother(var _, var retryAfter) -> retryAfter;
             case Acquisition.Contended(var retryAfter) -> retryAfter;
             case Acquisition.Kept(var left) -> left;
-            case Acquisition.NoQuorum _, Acquisition.Cancelled _, Acquisition.Acquired _ -> WaitMode.FOREVER;
+            case Acquisition.NoQuorum _, Acquisition.Cancelled _, Acquisition.Acquired _ -> Contender.FOREVER;
         };
     }
 

@@ -4,18 +4,9 @@ import java.time.Duration;
 
 /**
  * The wait mode that a caller has requested: how long a contender waits for a lock that it cannot acquire at once. The
- * public API encodes the mode as a {@link Duration}, with three sentinel values.
+ * public API encodes the mode as a {@link Duration}, with the three constants of {@link Contender}.
  */
 sealed interface WaitMode {
-
-    /** The sentinel duration that selects {@link Forever}. */
-    Duration FOREVER = Duration.ofNanos(Long.MAX_VALUE);
-
-    /** The sentinel duration that selects {@link WhileHolderSeemsCrashed}. */
-    Duration WHILE_HOLDER_SEEMS_CRASHED_SENTINEL = FOREVER.minusNanos(1);
-
-    /** The sentinel duration that selects {@link WhileHolderSeemsCrashed} with {@code onlyIfOverdue} set. */
-    Duration WHILE_HOLDER_OVERDUE_SENTINEL = FOREVER.minusNanos(2);
 
     /** The contender makes one attempt, and does not wait for a live holder. */
     record NoWait() implements WaitMode {}
@@ -35,11 +26,11 @@ sealed interface WaitMode {
     record WhileHolderSeemsCrashed(boolean onlyIfOverdue) implements WaitMode {}
 
     static WaitMode of(Duration wait) {
-        if (wait.compareTo(FOREVER) >= 0) {
+        if (wait.compareTo(Contender.FOREVER) >= 0) {
             return new Forever();
         }
-        if (wait.equals(WHILE_HOLDER_SEEMS_CRASHED_SENTINEL) || wait.equals(WHILE_HOLDER_OVERDUE_SENTINEL)) {
-            return new WhileHolderSeemsCrashed(wait.equals(WHILE_HOLDER_OVERDUE_SENTINEL));
+        if (wait.equals(Contender.WHILE_VANISHED) || wait.equals(Contender.WHILE_OVERDUE)) {
+            return new WhileHolderSeemsCrashed(wait.equals(Contender.WHILE_OVERDUE));
         }
         return wait.isPositive() ? new Timed(wait.toNanos()) : new NoWait();
     }

@@ -126,7 +126,7 @@ class EarlyAdmissionTest {
         VirtualNodes nodes = new VirtualNodes(1);
         nodes.restart(0, ZERO);
         nodes.restart(1, ofSeconds(secondIsDownFor));
-        Redlock operator = nodes.operator(LONGEST, ofSeconds(bound));
+        InternalRedlock operator = nodes.operator(LONGEST, ofSeconds(bound));
         Instant lostAt = operator.wallTime();
         nodes.advance(ofSeconds(2));
         Instant expected = operator.quorumExpectedAt().orElseThrow();

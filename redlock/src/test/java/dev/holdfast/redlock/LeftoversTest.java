@@ -23,10 +23,10 @@ class LeftoversTest {
     private static final Lock KEY = Lock.key("orders/7", LEASE);
 
     private final VirtualNodes nodes = VirtualNodes.withFixedLatency();
-    private final Redlock a = nodes.client("a", LEASE);
-    private final Redlock b = nodes.client("b", LEASE);
+    private final InternalRedlock a = nodes.client("a", LEASE);
+    private final InternalRedlock b = nodes.client("b", LEASE);
 
-    private Acquisition tryOnce(Redlock client, Lock lock) {
+    private Acquisition tryOnce(InternalRedlock client, Lock lock) {
         CompletableFuture<Acquisition> result = acquireAsync(client, lock, Duration.ZERO);
         nodes.advance(VirtualNodes.ROUND_TRIP.multipliedBy(10));
         return result.getNow(new Acquisition.Cancelled());

@@ -36,7 +36,7 @@ class ManyKeysTest {
 
     @Test
     void unreachableNodeDoesNotKeepOthersFromGettingReleasesAgain() {
-        Redlock client = nodes.client("a", LEASE);
+        InternalRedlock client = nodes.client("a", LEASE);
         List<Lock> keys = keys(3000);
         List<Lease> leases = acquired(client, keys);
         nodes.server(2).reachable(false);
@@ -51,7 +51,7 @@ class ManyKeysTest {
         assertThat(acquired(nodes.client("b", LEASE), keys.subList(2900, 3000))).hasSize(100);
     }
 
-    private List<Lease> acquired(Redlock client, List<Lock> keys) {
+    private List<Lease> acquired(InternalRedlock client, List<Lock> keys) {
         List<CompletableFuture<Acquisition>> asked = keys.stream()
                 .map(key -> acquireAsync(client, key, Duration.ZERO))
                 .toList();
@@ -95,7 +95,7 @@ class ManyKeysTest {
                                 new VirtualProcess(nodes).wallMicros()));
             }
         }
-        Redlock client = nodes.client("a", LEASE);
+        InternalRedlock client = nodes.client("a", LEASE);
         keys.forEach(key -> acquireAsync(client, key, Duration.ZERO));
         nodes.advance(LEASE.plusSeconds(1));
 
@@ -107,7 +107,7 @@ class ManyKeysTest {
     void laterWaitersPollRarely() {
         Lock lock = Lock.named("payments", LEASE);
         acquireAsync(nodes.client("holder", LEASE), lock, Duration.ZERO);
-        List<Redlock> clients = clients(500 / LocalWaitQueue.MAX_WAITERS_IN_REDIS_QUEUE);
+        List<InternalRedlock> clients = clients(500 / LocalWaitQueue.MAX_WAITERS_IN_REDIS_QUEUE);
         int idle = requestsIn(LEASE);
         queueUp(clients, lock, Contender.FOREVER);
         nodes.advance(LEASE);
@@ -116,14 +116,14 @@ class ManyKeysTest {
         assertThat(requestsIn(LEASE) - idle).isLessThan(500 * 4);
     }
 
-    private List<Redlock> clients(int count) {
+    private List<InternalRedlock> clients(int count) {
         return IntStream.range(0, count)
                 .mapToObj(i -> nodes.client("p" + i, LEASE))
                 .toList();
     }
 
     /** Each client gets as many waiters as it puts into the queue on the nodes. */
-    private static void queueUp(List<Redlock> clients, Lock lock, Duration wait) {
+    private static void queueUp(List<InternalRedlock> clients, Lock lock, Duration wait) {
         clients.forEach(client -> IntStream.range(0, LocalWaitQueue.MAX_WAITERS_IN_REDIS_QUEUE)
                 .forEach(_ -> acquireAsync(client, lock, wait)));
     }

@@ -35,7 +35,7 @@ class ManyWaitersTest {
 
     private static long workToServe(int waiters, int processes) {
         VirtualNodes own = VirtualNodes.withFixedLatency();
-        List<Redlock> clients = IntStream.range(0, processes)
+        List<InternalRedlock> clients = IntStream.range(0, processes)
                 .mapToObj(i -> own.client("p" + i, LEASE))
                 .toList();
         Lease first = held(own, "holder");
@@ -53,12 +53,13 @@ class ManyWaitersTest {
     @Test
     void waitersOfSeveralProcessesAcquireInTheOrderOfTheirArrival() {
         Lease first = held(nodes, "holder");
-        List<Redlock> clients = List.of(nodes.client("a", LEASE), nodes.client("b", LEASE), nodes.client("c", LEASE));
+        List<InternalRedlock> clients =
+                List.of(nodes.client("a", LEASE), nodes.client("b", LEASE), nodes.client("c", LEASE));
         List<Integer> served = new ArrayList<>();
         for (int i = 0; i < 120; i++) {
             int number = i;
             // Thirty of one process, thirty of another, and then all in turn.
-            Redlock client = clients.get(i < 60 ? i / 30 : i % 3);
+            InternalRedlock client = clients.get(i < 60 ? i / 30 : i % 3);
             acquireAsync(client, KEY, Contender.FOREVER).thenAccept(result -> {
                 served.add(number);
                 nodes.schedule(MOMENT.toNanos(), lease(result)::release);
@@ -74,9 +75,9 @@ class ManyWaitersTest {
     /** None of them is at the front for as long as the lease. */
     @Test
     void waitersThatGiveUpOneAfterTheOtherTakeOverFromACrashedHolder() {
-        Redlock holder = nodes.client("holder", LEASE);
+        InternalRedlock holder = nodes.client("holder", LEASE);
         acquireAsync(holder, KEY, Duration.ZERO);
-        Redlock client = nodes.client("a", LEASE);
+        InternalRedlock client = nodes.client("a", LEASE);
         List<CompletableFuture<Acquisition>> asked = IntStream.rangeClosed(1, 300)
                 .mapToObj(i -> acquireAsync(client, KEY, Duration.ofMillis(100L * i)))
                 .toList();
@@ -94,7 +95,7 @@ class ManyWaitersTest {
         Lease first = held(nodes, "first");
         acquireAsync(nodes.client("second", LEASE), KEY, Contender.FOREVER);
         nodes.advance(MOMENT);
-        Redlock client = nodes.client("a", LEASE);
+        InternalRedlock client = nodes.client("a", LEASE);
         IntStream.range(0, 20).forEach(_ -> acquireAsync(client, KEY, Contender.FOREVER));
         CompletableFuture<Acquisition> result = new CompletableFuture<>();
         Contender last = client.contend(KEY, SECOND, result::complete);
@@ -115,7 +116,7 @@ class ManyWaitersTest {
     @Test
     void waitersForAVanishedHolderAllNoticeItsNextRenewal() {
         held(nodes, "holder");
-        Redlock client = nodes.client("a", LEASE);
+        InternalRedlock client = nodes.client("a", LEASE);
         IntStream.range(0, 20).forEach(_ -> acquireAsync(client, KEY, Contender.FOREVER));
         List<CompletableFuture<Acquisition>> asked = new ArrayList<>();
         // Half of them come just before the renewal, which is due after a third of the lease.
@@ -136,7 +137,7 @@ class ManyWaitersTest {
     @MethodSource("seeds")
     void atMostOneHoldsAndNoWaiterIsForgotten(long seed) {
         Random random = new Random(seed);
-        List<Redlock> clients =
+        List<InternalRedlock> clients =
                 List.of(nodes.client("a", LEASE), nodes.client("b", LEASE), nodes.client("crashes", LEASE));
         List<Lease> leases = new ArrayList<>();
         List<CompletableFuture<Acquisition>> asked = new ArrayList<>();

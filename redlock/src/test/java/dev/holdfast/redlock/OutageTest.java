@@ -38,7 +38,7 @@ class OutageTest {
     /** A request that is queued already must not take releases to the nodes. */
     @Test
     void leaseOfAClosedEngineBlocksTheLock() {
-        Redlock closed = nodes.client("a", LEASE);
+        InternalRedlock closed = nodes.client("a", LEASE);
         acquireAsync(closed, LOCK, Duration.ZERO);
         nodes.advance(SECOND);
 
@@ -69,7 +69,7 @@ class OutageTest {
                             "",
                             5));
         }
-        Redlock client = nodes.client("a", LEASE);
+        InternalRedlock client = nodes.client("a", LEASE);
         CompletableFuture<Acquisition> waiting = acquireAsync(client, LOCK, Contender.FOREVER);
         nodes.advance(SECOND);
         for (int slot = 0; slot < 3; slot++) {
@@ -113,7 +113,7 @@ class OutageTest {
         for (VirtualProcess process : byRank) {
             int rank = byRank.indexOf(process);
             process.setCutOff(true);
-            Contender contender = world.client("p" + rank, lease, process)
+            InternalContender contender = world.client("p" + rank, lease, process)
                     .contend(Lock.named("l", lease), Contender.FOREVER, _ -> holders.add(rank));
             contender.stand(Standing.WORKS, rank);
             contender.start();

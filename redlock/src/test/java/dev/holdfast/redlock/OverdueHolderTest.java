@@ -20,7 +20,7 @@ class OverdueHolderTest {
     private static final Duration ROUND_TRIPS = VirtualNodes.ROUND_TRIP.multipliedBy(20);
 
     private final VirtualNodes nodes = VirtualNodes.withFixedLatency();
-    private final Redlock holder = nodes.client("holder", LEASE);
+    private final InternalRedlock holder = nodes.client("holder", LEASE);
 
     /** Renews as a client of the sidecar does, in addition to the engine's own renewals. */
     private Lease holdFor(int seconds) {
@@ -117,7 +117,7 @@ class OverdueHolderTest {
         Lease lease = holdFor(100);
         VirtualProcess process = new VirtualProcess(nodes);
         process.advanceWallClock(Duration.ofSeconds(skew));
-        Redlock caller = nodes.client("caller", LEASE, process);
+        InternalRedlock caller = nodes.client("caller", LEASE, process);
 
         CompletableFuture<Acquisition> first = acquireAsync(caller, LOCK, Duration.ZERO);
         nodes.advance(LEASE.dividedBy(3).plus(ROUND_TRIPS));

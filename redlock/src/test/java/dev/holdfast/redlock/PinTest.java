@@ -10,7 +10,7 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
 
-/** Tests {@link Lease#pin} in virtual time, with random faults and with the cases that those do not reach. */
+/** Tests {@link InternalLease#pin} in virtual time, with random faults and with the cases that those do not reach. */
 class PinTest {
 
     private static final Duration LEASE = Duration.ofSeconds(10);
@@ -75,7 +75,7 @@ class PinTest {
             nodes.server(node).write(new Request.Release(LOCK.name(), "x@x", 2, 0, Lease.Departure.IN_ORDER, "", 0));
         }
         acquireAsync(pod.redlock, LOCK, Duration.ZERO)
-                .thenAccept(result -> ((Acquisition.Acquired) result).lease().pin(WEEK));
+                .thenAccept(result -> ((InternalLease) ((Acquisition.Acquired) result).lease()).pin(WEEK));
         nodes.advance(TEN_ROUND_TRIPS);
         pod.kill();
         nodes.server(0).reachable(false);
@@ -100,7 +100,7 @@ class PinTest {
 
     @Test
     void announcedExitDoesNotShortenAPin() {
-        Lease lease = pod.acquireAndSave(LOCK);
+        InternalLease lease = pod.acquireAndSave(LOCK);
         lease.pin(WEEK);
 
         pod.redlock.expireAfter(Duration.ofSeconds(1));
@@ -119,7 +119,7 @@ class PinTest {
         process.setFrozen(true);
         nodes.advance(LEASE);
 
-        assertThat(((Acquisition.Acquired) result.resultNow()).lease().pin(WEEK))
+        assertThat(((InternalLease) ((Acquisition.Acquired) result.resultNow()).lease()).pin(WEEK))
                 .isCompletedWithValue(new Lease.Renewal.Lost());
     }
 }

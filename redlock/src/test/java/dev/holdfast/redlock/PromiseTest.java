@@ -23,7 +23,7 @@ class PromiseTest {
     private final VirtualNodes nodes = VirtualNodes.withFixedLatency();
     private final List<LeaseEvent> events = new ArrayList<>();
 
-    private Lease acquire(Optional<Duration> maxHold) {
+    private InternalLease acquire(Optional<Duration> maxHold) {
         Lock lock = new Lock("payments", LEASE, Duration.ZERO, maxHold, true);
         CompletableFuture<Acquisition> acquisition =
                 acquireAsync(nodes.client("a", LEASE), lock, Duration.ZERO, events::add);
@@ -31,17 +31,17 @@ class PromiseTest {
         return acquired(acquisition);
     }
 
-    private static Lease acquired(CompletableFuture<Acquisition> acquisition) {
+    private static InternalLease acquired(CompletableFuture<Acquisition> acquisition) {
         assertThat(acquisition).isCompletedWithValueMatching(Acquisition.Acquired.class::isInstance);
-        return ((Acquisition.Acquired) acquisition.join()).lease();
+        return (InternalLease) ((Acquisition.Acquired) acquisition.join()).lease();
     }
 
     @Test
     void noPromiseReachesBeyondTheAnnouncedEnd() {
-        Redlock client = nodes.client("a", LEASE);
+        InternalRedlock client = nodes.client("a", LEASE);
         CompletableFuture<Acquisition> acquisition = acquireAsync(client, Lock.named("payments", LEASE), Duration.ZERO);
         nodes.advance(ROUND_TRIPS);
-        Lease lease = acquired(acquisition);
+        InternalLease lease = acquired(acquisition);
 
         client.promiseNoMoreThan(Duration.ofSeconds(40));
         assertThat(lease.promise(SECOND)).isEqualTo(SECOND);
@@ -59,7 +59,7 @@ class PromiseTest {
 
     @Test
     void promiseIsLimitedByTheLeaseTheCallerAndMaxHold() {
-        Lease lease = acquire(Optional.of(Duration.ofMinutes(1)));
+        InternalLease lease = acquire(Optional.of(Duration.ofMinutes(1)));
 
         assertThat(lease.promise()).isPositive().isEqualTo(lease.validFor());
         assertThat(lease.promise(SECOND)).isEqualTo(SECOND);
@@ -73,7 +73,7 @@ class PromiseTest {
 
     @Test
     void handoverWaitsForTheLastPromiseButNotForLaterRequests() {
-        Lease lease = acquire(Optional.empty());
+        InternalLease lease = acquire(Optional.empty());
         lease.promise(Duration.ofSeconds(10));
         nodes.advance(SECOND);
         lease.promise(Duration.ofSeconds(2));
@@ -93,7 +93,7 @@ class PromiseTest {
 
     @Test
     void handoverDoesNotWaitWithoutAPromise() {
-        Lease lease = acquire(Optional.empty());
+        InternalLease lease = acquire(Optional.empty());
 
         assertThat(lease.stopPromising()).isCompleted();
         assertThat(lease.promise()).isZero();
@@ -102,7 +102,7 @@ class PromiseTest {
     /** If the lease expired before the release, it would count as lost, and the release would have no effect. */
     @Test
     void leaseIsRenewedDuringAHandoverEvenBeyondMaxHold() {
-        Lease lease = acquire(Optional.of(Duration.ofMinutes(1)));
+        InternalLease lease = acquire(Optional.of(Duration.ofMinutes(1)));
         lease.promise();
         lease.limit(Optional.of(SECOND));
         nodes.advance(Duration.ofSeconds(2));
@@ -121,7 +121,7 @@ class PromiseTest {
 
     @Test
     void handoverEndsWithTheLease() {
-        Lease released = acquire(Optional.empty());
+        InternalLease released = acquire(Optional.empty());
         released.promise();
         CompletableFuture<Void> untilRelease = released.stopPromising();
         assertThat(untilRelease).isNotDone();
@@ -129,7 +129,7 @@ class PromiseTest {
         assertThat(untilRelease).isCompleted();
         nodes.advance(ROUND_TRIPS);
 
-        Lease lost = acquire(Optional.empty());
+        InternalLease lost = acquire(Optional.empty());
         lost.promise();
         CompletableFuture<Void> untilLoss = lost.stopPromising();
         nodes.server(0).reachable(false);
@@ -158,7 +158,7 @@ class PromiseTest {
 
     @Test
     void announcedEndIsNoRiskAndLeavesTimeForARelease() {
-        Redlock client = nodes.client("a", LEASE);
+        InternalRedlock client = nodes.client("a", LEASE);
         CompletableFuture<Acquisition> acquisition =
                 acquireAsync(client, Lock.named("payments", LEASE), Duration.ZERO, events::add);
         nodes.advance(ROUND_TRIPS);

@@ -18,10 +18,10 @@ class QuarantineTest {
 
     private final VirtualNodes time = VirtualNodes.withFixedLatency();
     private final List<FakeNode> nodes = Stream.generate(FakeNode::new).limit(3).toList();
-    private final Redlock redlock = open(nodes).start();
+    private final InternalRedlock redlock = open(nodes).start();
 
-    private Redlock open(List<FakeNode> set) {
-        return new Redlock(
+    private InternalRedlock open(List<FakeNode> set) {
+        return new InternalRedlock(
                 List.copyOf(set), "pod-0", Duration.ofSeconds(60), new VirtualProcess(time), RedlockObserver.NONE);
     }
 
@@ -78,7 +78,7 @@ class QuarantineTest {
     @Test
     void noNodeIsPolledBeforeTheEngineStarts() {
         List<FakeNode> others = Stream.generate(FakeNode::new).limit(3).toList();
-        Redlock later = open(others);
+        InternalRedlock later = open(others);
         time.advance(Duration.ofSeconds(10));
         assertThat(others).allSatisfy(node -> assertThat(node.statusRequests).isZero());
         assertThat(later.nodeStatus())

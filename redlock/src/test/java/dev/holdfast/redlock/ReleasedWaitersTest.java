@@ -68,14 +68,14 @@ class ReleasedWaitersTest {
     }
 
     /** Stores the recorded members with an expiry in the future, and returns the engine of this pod. */
-    private static Redlock restore(RedisCluster cluster, String pod) throws IOException {
+    private static InternalRedlock restore(RedisCluster cluster, String pod) throws IOException {
         long expiry = Instant.now().plus(Duration.ofMinutes(3)).toEpochMilli();
         for (Member member : members()) {
             String key = "holdfast:{" + cluster.set().uid() + "}:" + member.key();
             assertThat(cluster.server(0).command("ZADD " + key + ' ' + expiry + ' ' + member.id()))
                     .isEqualTo(":1");
         }
-        Redlock engine = cluster.client(pod);
+        InternalRedlock engine = cluster.client(pod);
         await().until(() -> engine.nodeStatus().getFirst().state() == NodeStatus.State.VOTING);
         return engine;
     }

@@ -27,7 +27,7 @@ class RequestBatcherTest {
     private static final long ROUNDING = 2;
 
     private final VirtualNodes nodes = VirtualNodes.withFixedLatency();
-    private final Redlock process = nodes.client("process", LONGEST);
+    private final InternalRedlock process = nodes.client("process", LONGEST);
     private final Random random = new Random(1);
     private final List<List<Request>> calls = new ArrayList<>();
 
@@ -61,7 +61,7 @@ class RequestBatcherTest {
     }
 
     /** Asks at random moments, which are spread over about one period. */
-    private void askScattered(Redlock client, List<Lock> locks, Duration wait) {
+    private void askScattered(InternalRedlock client, List<Lock> locks, Duration wait) {
         for (Lock lock : locks) {
             acquireAsync(client, lock, wait);
             nodes.advance(Duration.ofNanos(random.nextLong(2 * PERIOD.toNanos() / locks.size())));
@@ -223,7 +223,7 @@ class RequestBatcherTest {
     }
 
     private List<CompletableFuture<Acquisition>> tryAll(String name, List<Lock> locks) {
-        Redlock client = nodes.client(name, LONGEST);
+        InternalRedlock client = nodes.client(name, LONGEST);
         List<CompletableFuture<Acquisition>> asked = locks.stream()
                 .map(lock -> acquireAsync(client, lock, Contender.WHILE_OVERDUE))
                 .toList();

@@ -38,11 +38,11 @@ class ResumeTest {
 
     @Test
     void leaseGoesOnThroughSeveralRestarts() {
-        Lease first = pod.acquireAndSave(LOCK);
+        InternalLease first = pod.acquireAndSave(LOCK);
         first.save("the last note");
         CompletableFuture<Acquisition> other = other();
 
-        Lease lease = first;
+        InternalLease lease = first;
         for (int restart = 0; restart < 3; restart++) {
             pod.kill();
             nodes.advance(Duration.ofSeconds(5));
@@ -90,8 +90,8 @@ class ResumeTest {
     void onlySavedLeasesThatHaveNotEndedAreLeft() {
         acquireAsync(pod.redlock, Lock.key("never-saved", LEASE), Duration.ZERO);
         pod.acquireAndSave(Lock.key("held", LEASE));
-        Lease stopped = pod.acquireAndSave(Lock.key("stopped", LEASE));
-        Lease released = pod.acquireAndSave(LOCK);
+        InternalLease stopped = pod.acquireAndSave(Lock.key("stopped", LEASE));
+        InternalLease released = pod.acquireAndSave(LOCK);
         stopped.stopSaving();
         stopped.save("again");
         nodes.advance(LEASE);
@@ -116,10 +116,10 @@ class ResumeTest {
 
     @Test
     void handOverWaitsForThePromisesOfTheLastProcess() {
-        Lease first = pod.acquireAndSave(LOCK);
+        InternalLease first = pod.acquireAndSave(LOCK);
         first.promise(Duration.ofSeconds(8));
         pod.restart();
-        Lease lease = pod.resume(LOCK).orElseThrow();
+        InternalLease lease = pod.resume(LOCK).orElseThrow();
 
         CompletableFuture<Void> kept = lease.stopPromising();
 
@@ -131,14 +131,14 @@ class ResumeTest {
 
     @Test
     void handOverGoesOnWithItsLastPromise() {
-        Lease first = pod.acquireAndSave(LOCK);
+        InternalLease first = pod.acquireAndSave(LOCK);
         first.promise(Duration.ofSeconds(3));
         pod.kill();
         first.stopPromising();
         nodes.advance(SECOND);
 
         pod.restart();
-        Lease lease = pod.resume(LOCK).orElseThrow();
+        InternalLease lease = pod.resume(LOCK).orElseThrow();
 
         assertThat(lease.isPromising()).isFalse();
         assertThat(lease.promise()).isEqualTo(Duration.ofSeconds(2));
@@ -177,7 +177,7 @@ class ResumeTest {
         pod.restart();
         assertThat(pod.redlock.saved()).extracting(Entry::leaseDuration).containsExactly(LONGEST);
 
-        Lease lease = pod.resume(LOCK).orElseThrow();
+        InternalLease lease = pod.resume(LOCK).orElseThrow();
         nodes.advance(LONGEST);
 
         assertThat(lease.validFor()).isGreaterThan(LEASE);
@@ -191,7 +191,7 @@ class ResumeTest {
         reachable(false);
         pod.restart();
 
-        Lease lease = pod.resume(LOCK).orElseThrow();
+        InternalLease lease = pod.resume(LOCK).orElseThrow();
         reachable(true);
         nodes.advance(LEASE);
 
@@ -202,14 +202,14 @@ class ResumeTest {
     void eachSlotIsResumedEvenIfTheLockHasFewerNow() {
         List<Long> tokens = new ArrayList<>(List.of(0L, 0L));
         for (int held = 0; held < 2; held++) {
-            Lease lease = pod.acquireAndSave(LOCK.withHolders(2));
+            InternalLease lease = pod.acquireAndSave(LOCK.withHolders(2));
             tokens.set(lease.slot(), lease.fencingToken());
         }
 
         pod.restart();
 
         assertThat(IntStream.range(0, 2).mapToObj(slot -> pod.resume(LOCK, slot).orElseThrow()))
-                .extracting(Lease::fencingToken)
+                .extracting(InternalLease::fencingToken)
                 .isEqualTo(tokens);
     }
 
@@ -237,7 +237,7 @@ class ResumeTest {
     void nodesThatMissedTheReleaseOfAResumedLeaseGetAnother() {
         pod.acquireAndSave(LOCK);
         pod.restart();
-        Lease lease = pod.resume(LOCK).orElseThrow();
+        InternalLease lease = pod.resume(LOCK).orElseThrow();
         reachable(false);
         lease.release();
         nodes.advance(LEASE.multipliedBy(2));
@@ -251,7 +251,7 @@ class ResumeTest {
 
     @Test
     void nextProcessKeepsTheLockForTheRestOfTheTime() {
-        Lease lease = pod.acquireAndSave(LOCK);
+        InternalLease lease = pod.acquireAndSave(LOCK);
         pod.kill();
         lease.releaseAndKeep(Duration.ofSeconds(40));
         nodes.advance(Duration.ofSeconds(15));
@@ -269,7 +269,7 @@ class ResumeTest {
 
     @Test
     void nextProcessReleasesIfTheTimeToKeepIsOver() {
-        Lease lease = pod.acquireAndSave(LOCK);
+        InternalLease lease = pod.acquireAndSave(LOCK);
         pod.kill();
         lease.releaseAndKeep(SECOND);
         nodes.advance(SECOND);
@@ -291,11 +291,11 @@ class ResumeTest {
 
     @Test
     void processThatClosedTheDirectoryLeavesItsLeasesAlone() {
-        Lease first = pod.acquireAndSave(LOCK);
-        Redlock earlier = pod.redlock;
+        InternalLease first = pod.acquireAndSave(LOCK);
+        InternalRedlock earlier = pod.redlock;
         pod.saved.close();
         pod.startAlongside();
-        Lease lease = pod.resume(LOCK).orElseThrow();
+        InternalLease lease = pod.resume(LOCK).orElseThrow();
 
         assertThat(first.isHeld()).isFalse();
         assertThat(first.promise()).isZero();
@@ -313,7 +313,7 @@ class ResumeTest {
     void leaseWithoutRoomIsHeldButNotResumed() {
         pod.directory.maxFileBytes = pod.directory.bytes().length;
         pod.acquireAndSave(Lock.key("fits", LEASE)).save("x".repeat(1000));
-        Lease lease = pod.acquireAndSave(LOCK);
+        InternalLease lease = pod.acquireAndSave(LOCK);
 
         lease.save("é".repeat(SavedLeases.LONGEST_NOTE));
         nodes.advance(LEASE);
@@ -326,7 +326,7 @@ class ResumeTest {
 
     @Test
     void longerNoteIsRefused() {
-        Lease lease = pod.acquireAndSave(LOCK);
+        InternalLease lease = pod.acquireAndSave(LOCK);
 
         assertThatIllegalArgumentException().isThrownBy(() -> lease.save("x".repeat(SavedLeases.LONGEST_NOTE + 1)));
     }
@@ -361,7 +361,7 @@ class ResumeTest {
         a.external.change(0, new Change.Enter(2, Member.UNRECORDED, new Member(1, "another server")), 0);
 
         holder.restart();
-        Lease lease = holder.resume(LOCK).orElseThrow();
+        InternalLease lease = holder.resume(LOCK).orElseThrow();
         external.time.advance(TEN_ROUND_TRIPS);
 
         assertThat(lease.ended()).isCompletedWithValue(Ending.LOST);

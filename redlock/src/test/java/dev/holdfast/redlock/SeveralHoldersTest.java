@@ -109,7 +109,7 @@ class SeveralHoldersTest {
                             "",
                             5));
         }
-        Redlock poller = nodes.client("poller", LEASE);
+        InternalRedlock poller = nodes.client("poller", LEASE);
         for (int second = 0; second <= LEASE.toSeconds(); second++) {
             CompletableFuture<Acquisition> polled = acquireAsync(poller, two, Duration.ZERO);
             nodes.advance(ROUND_TRIPS);
@@ -140,7 +140,7 @@ class SeveralHoldersTest {
         assertThat(held(asked)).extracting(Lease::slot).containsExactlyInAnyOrder(1, 2);
     }
 
-    private List<Lease> fill(Redlock client, Lock lock) {
+    private List<Lease> fill(InternalRedlock client, Lock lock) {
         List<CompletableFuture<Acquisition>> asked = new ArrayList<>();
         for (int i = 0; i < lock.holders(); i++) {
             asked.add(acquireAsync(client, lock, Duration.ZERO));
@@ -153,7 +153,7 @@ class SeveralHoldersTest {
     @Test
     void refusalTakesTwoRoundTripsAndTheLastFreeSlotThree() {
         List<Lease> leases = fill(nodes.client("holder", LEASE), FIFTY);
-        Redlock caller = nodes.client("caller", LEASE);
+        InternalRedlock caller = nodes.client("caller", LEASE);
 
         CompletableFuture<Acquisition> refused = acquireAsync(caller, FIFTY, Duration.ZERO);
         nodes.advance(VirtualNodes.ROUND_TRIP.multipliedBy(2));
@@ -199,7 +199,7 @@ class SeveralHoldersTest {
     @ValueSource(ints = {2, 7, 50})
     void noSlotStaysFreeWhileCallersWait(int holders) {
         Lock lock = FIFTY.withHolders(holders);
-        List<Redlock> clients = List.of(nodes.client("a", LEASE), nodes.client("b", LEASE));
+        List<InternalRedlock> clients = List.of(nodes.client("a", LEASE), nodes.client("b", LEASE));
         Random random = new Random(holders);
         List<CompletableFuture<Acquisition>> asked = new ArrayList<>();
         for (int i = 0; i < 150; i++) {
@@ -219,13 +219,13 @@ class SeveralHoldersTest {
     @Test
     void watchedSlotsAreLimitedAndACallerBeyondTheLimitFindsAFreeOneAtItsTimeout() {
         AtomicInteger watched = new AtomicInteger();
-        Redlock caller = nodes.client("caller", LEASE, new VirtualProcess(nodes), new RedlockObserver() {
+        InternalRedlock caller = nodes.client("caller", LEASE, new VirtualProcess(nodes), new RedlockObserver() {
             @Override
             public void joinedQueue(String lock) {
                 watched.incrementAndGet();
             }
         });
-        Redlock holder = nodes.client("holder", LEASE);
+        InternalRedlock holder = nodes.client("holder", LEASE);
         List<Lock> keys = IntStream.range(0, 30)
                 .mapToObj(i -> Lock.key("key" + i, LEASE).withHolders(50))
                 .toList();

@@ -18,7 +18,7 @@ class SlowNodesTest {
     private static final Lock LOCK = Lock.named("payments", LEASE);
 
     private final VirtualNodes nodes = VirtualNodes.withFixedLatency();
-    private final Redlock a = nodes.client("a", LEASE);
+    private final InternalRedlock a = nodes.client("a", LEASE);
     private final List<Request> sent = new ArrayList<>();
 
     private List<CompletableFuture<Acquisition>> askForKeys(int count) {
@@ -27,7 +27,7 @@ class SlowNodesTest {
                 .toList();
     }
 
-    private Lease hold(Redlock client) {
+    private Lease hold(InternalRedlock client) {
         CompletableFuture<Acquisition> held = acquireAsync(client, LOCK, Duration.ZERO);
         nodes.advance(Duration.ofMillis(10));
         return ((Acquisition.Acquired) held.join()).lease();
@@ -111,7 +111,7 @@ class SlowNodesTest {
 
     /** Another process holds these locks, and this one waits for all of them. */
     private List<CompletableFuture<Acquisition>> standBy(int locks, List<Lease> held) {
-        Redlock holder = nodes.client("b", LEASE);
+        InternalRedlock holder = nodes.client("b", LEASE);
         List<Lock> all = IntStream.range(0, locks)
                 .mapToObj(lock -> Lock.named("election-" + lock, LEASE))
                 .toList();
@@ -147,7 +147,7 @@ class SlowNodesTest {
     @Test
     void distantNodesAreNotSlow() {
         nodes.respondAfter(Duration.ofMillis(400));
-        Redlock distant = nodes.client("distant", LEASE);
+        InternalRedlock distant = nodes.client("distant", LEASE);
         nodes.advance(Duration.ofSeconds(5));
 
         List<CompletableFuture<Acquisition>> asked = IntStream.range(0, 50)

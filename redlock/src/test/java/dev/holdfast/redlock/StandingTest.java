@@ -31,11 +31,11 @@ class StandingTest {
     private static final class Candidate implements Contender.Listener {
         final CompletableFuture<Lease> lease = new CompletableFuture<>();
         final List<Acquisition> refusals = new ArrayList<>();
-        final Redlock client;
-        final Contender contender;
+        final InternalRedlock client;
+        final InternalContender contender;
         Standing standing;
 
-        Candidate(Redlock client, Lock lock, Standing standing) {
+        Candidate(InternalRedlock client, Lock lock, Standing standing) {
             this.client = client;
             this.standing = standing;
             this.contender = client.contend(lock, Contender.FOREVER, this);

@@ -72,7 +72,7 @@ class VanishedHolderTest {
     @Test
     void processThatOnlyWatchesKnowsWhenTheHolderHasVanished() {
         vanishedHolder(LEASE);
-        Contender watching = nodes.client("a", LONGEST).contend(LOCK, LEASE.multipliedBy(10), _ -> {});
+        InternalContender watching = nodes.client("a", LONGEST).contend(LOCK, LEASE.multipliedBy(10), _ -> {});
         watching.start(LEASE.multipliedBy(5));
 
         nodes.advance(LEASE.dividedBy(2));
@@ -86,7 +86,7 @@ class VanishedHolderTest {
     @Test
     void holderThatLivesIsNeverOverdue() {
         acquireAsync(nodes.client("holder", LONGEST), LOCK, Duration.ZERO);
-        Redlock asking = nodes.client("a", LONGEST);
+        InternalRedlock asking = nodes.client("a", LONGEST);
 
         for (int i = 0; i < 50; i++) {
             nodes.advance(LEASE.dividedBy(7));
@@ -99,7 +99,7 @@ class VanishedHolderTest {
 
     @Test
     void contenderWaitsForACrashedHolderOnlyWhenItIsOverdue() {
-        Redlock crashing = nodes.client("crashed", LONGEST);
+        InternalRedlock crashing = nodes.client("crashed", LONGEST);
         acquireAsync(crashing, LOCK, Duration.ZERO);
         nodes.advance(LEASE.multipliedBy(5).plus(ROUND_TRIPS));
         crashing.close();

@@ -32,8 +32,8 @@ class WaiterOrderTest {
     private final class Candidate {
         final CompletableFuture<Lease> lease = new CompletableFuture<>();
         final VirtualProcess process = new VirtualProcess(nodes);
-        final Redlock client;
-        final Contender contender;
+        final InternalRedlock client;
+        final InternalContender contender;
         int rank;
 
         Candidate(String name) {
@@ -66,7 +66,7 @@ class WaiterOrderTest {
     @Test
     void callerThatContinuesItsWaitKeepsItsPlace() {
         Candidate holder = candidate("holder", 0);
-        List<Redlock> clients = List.of(nodes.client("a", LEASE), nodes.client("b", LEASE));
+        List<InternalRedlock> clients = List.of(nodes.client("a", LEASE), nodes.client("b", LEASE));
         List<CompletableFuture<Acquisition>> results = new ArrayList<>();
         for (int i = 0; i < 16; i++) {
             boolean timesOut = i == 0 || i == 12; // The second one is not among the first four of its process.

@@ -116,7 +116,7 @@ class WaitingProcessesTest {
         long[] requests = new long[2];
         for (int waiters = 0; waiters < 2; waiters++) {
             Crowd crowd = new Crowd(1, waiters);
-            Redlock other = crowd.nodes.client("other", LEASE, new VirtualProcess(crowd.nodes));
+            InternalRedlock other = crowd.nodes.client("other", LEASE, new VirtualProcess(crowd.nodes));
             if (waiters == 0) { // It sends the same status requests as the standby.
                 crowd.nodes.client("idle", LEASE, new VirtualProcess(crowd.nodes));
             }

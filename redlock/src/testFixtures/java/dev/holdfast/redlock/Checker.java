@@ -87,7 +87,7 @@ final class Checker {
         /** The process and its lease. They change when the next process resumes the lease. */
         private int boot;
 
-        private Lease lease;
+        private InternalLease lease;
         /** Whether an earlier process has begun a hand-over. */
         private boolean wasHandingOver;
         /**
@@ -100,7 +100,7 @@ final class Checker {
         private long heldAt;
         private Departure departure = Departure.VANISHED;
 
-        ReliedOnLease(SimApp app, Lease lease, Duration maxRequestedValidity) {
+        ReliedOnLease(SimApp app, InternalLease lease, Duration maxRequestedValidity) {
             this.app = app;
             this.host = app.host();
             this.attempt = app.sent(lease).attempt;
@@ -182,7 +182,7 @@ final class Checker {
         }
     }
 
-    void onAcquired(SimApp app, Lease lease) {
+    void onAcquired(SimApp app, InternalLease lease) {
         simulation.statistics.add(Count.HOLDS);
         LockState seen = observed[app.entryIndex(lease)];
         long token = lease.fencingToken();
@@ -214,7 +214,7 @@ final class Checker {
      * The next process has resumed a lease. The application's belief goes on, and so do all its checks. The object of
      * the crashed process still reads the clocks, so it knows what would be left if that process had only paused.
      */
-    void onResumed(SimApp app, Lease last, Lease lease) {
+    void onResumed(SimApp app, InternalLease last, InternalLease lease) {
         simulation.statistics.add(Count.RESUMED);
         simulation.log("host", app.host().index, "resumes " + lease.fencingToken(), lease.validFor());
         LockState seen = observed[app.entryIndex(lease)];
@@ -235,7 +235,7 @@ final class Checker {
     }
 
     /** The engine had the lease, and has not resumed it. In its last 5 ms a lease counts as lost. */
-    void onNotResumed(Lease last) {
+    void onNotResumed(InternalLease last) {
         simulation.statistics.add(Count.SAVED_LEASES_EXPIRED);
         require(last.validFor().toNanos() <= 5_000_000, "a lease that was still valid is not resumed");
     }
@@ -264,7 +264,7 @@ final class Checker {
     }
 
     /** A holder that never releases its lease counts as vanished. */
-    void onReleased(Lease lease, Departure departure) {
+    void onReleased(InternalLease lease, Departure departure) {
         for (LockState seen : observed) {
             ReliedOnLease latest = seen.latest;
             if (latest != null && latest.lease == lease) {
@@ -275,7 +275,7 @@ final class Checker {
     }
 
     /** The application requests no more promises. */
-    void onVanished(Lease lease) {
+    void onVanished(InternalLease lease) {
         for (LockState seen : observed) {
             seen.reliedOnLeases.stream()
                     .filter(reliedOnLease -> reliedOnLease.lease == lease)
@@ -295,7 +295,7 @@ final class Checker {
                 "a wait for a vanished holder took longer than a lease");
     }
 
-    private void checkAcknowledged(SimApp app, Lease lease, LockState seen, long took) {
+    private void checkAcknowledged(SimApp app, InternalLease lease, LockState seen, long took) {
         SimApp.SentAcquisition attempt = app.sent(lease);
         Settings settings = simulation.settings;
         int storedBy = 0;
@@ -316,7 +316,7 @@ final class Checker {
     }
 
     /** The application has stopped its work, and releases the lease next. */
-    void onStopped(SimApp app, Lease lease) {
+    void onStopped(SimApp app, InternalLease lease) {
         simulation.log("host", app.host().index, "stops " + lease.fencingToken(), lease.validFor());
         for (LockState seen : observed) {
             seen.reliedOnLeases.removeIf(reliedOnLease -> reliedOnLease.lease == lease);

@@ -95,7 +95,7 @@ final class FakeExternalNodes {
 
         private final String name;
         private final List<String> clusters;
-        private final Redlock redlock;
+        private final InternalRedlock redlock;
         private final Map<Integer, Consumer<Reply.Observed>> lastSubscribers = new HashMap<>();
         private final List<DelayedChange> delayed = new ArrayList<>();
         private Optional<Lease> lease = Optional.empty();
@@ -113,11 +113,11 @@ final class FakeExternalNodes {
         }
 
         /** An engine that has not started, with the connections of this client. */
-        Redlock engine(String holder, Environment environment) {
+        InternalRedlock engine(String holder, Environment environment) {
             List<LockNode> nodes = IntStream.range(0, probeTargets.length)
                     .<LockNode>mapToObj(nodeIndex -> new Node(this, nodeIndex))
                     .toList();
-            return new Redlock(nodes, holder, LEASE, environment, RedlockObserver.NONE, rules, clusters);
+            return new InternalRedlock(nodes, holder, LEASE, environment, RedlockObserver.NONE, rules, clusters);
         }
 
         private void campaign() {

@@ -12,17 +12,17 @@ final class FakePod {
 
     final FakeDirectory directory = new FakeDirectory();
     SavedLeases saved;
-    Redlock redlock;
+    InternalRedlock redlock;
 
     private final VirtualNodes world;
-    private final Function<VirtualProcess, Redlock> engines;
+    private final Function<VirtualProcess, InternalRedlock> engines;
     private VirtualProcess process;
 
     FakePod(VirtualNodes nodes, Duration maxLeaseDuration, SafetyRules rules) {
         this(nodes, started -> nodes.engine("a", maxLeaseDuration, started, rules));
     }
 
-    FakePod(VirtualNodes world, Function<VirtualProcess, Redlock> engines) {
+    FakePod(VirtualNodes world, Function<VirtualProcess, InternalRedlock> engines) {
         this.world = world;
         this.engines = engines;
         this.process = new VirtualProcess(world);
@@ -39,7 +39,7 @@ final class FakePod {
         restart(engines, "set");
     }
 
-    void restart(Function<VirtualProcess, Redlock> engine, String nodeSet) {
+    void restart(Function<VirtualProcess, InternalRedlock> engine, String nodeSet) {
         kill();
         startAlongside(engine, nodeSet);
     }
@@ -49,31 +49,32 @@ final class FakePod {
         startAlongside(engines, "set");
     }
 
-    private void startAlongside(Function<VirtualProcess, Redlock> engine, String nodeSet) {
+    private void startAlongside(Function<VirtualProcess, InternalRedlock> engine, String nodeSet) {
         process = new VirtualProcess(world);
         saved = directory.open();
         redlock = engine.apply(process).keepIn(saved, nodeSet).start();
     }
 
     /** Acquires a free lock, and saves the lease. */
-    Lease acquireAndSave(Lock lock) {
+    InternalLease acquireAndSave(Lock lock) {
         CompletableFuture<Acquisition> result = AsyncAcquire.acquireAsync(redlock, lock, Duration.ZERO);
         world.advance(TEN_ROUND_TRIPS);
-        Lease lease = ((Acquisition.Acquired) result.getNow(new Acquisition.Cancelled())).lease();
+        InternalLease lease =
+                (InternalLease) ((Acquisition.Acquired) result.getNow(new Acquisition.Cancelled())).lease();
         lease.save("note");
         return lease;
     }
 
-    Optional<Lease> resume(Lock lock) {
+    Optional<InternalLease> resume(Lock lock) {
         return resume(lock, 0);
     }
 
     /** No time passes, so no node can answer. */
-    Optional<Lease> resume(Lock lock, int slot) {
+    Optional<InternalLease> resume(Lock lock, int slot) {
         CompletableFuture<Acquisition> result = new CompletableFuture<>();
         redlock.resume(lock, slot, result::complete).start();
         return switch (result.resultNow()) {
-            case Acquisition.Acquired(var lease) -> Optional.of(lease);
+            case Acquisition.Acquired(InternalLease lease) -> Optional.of(lease);
             case Acquisition.Cancelled _ -> Optional.empty();
             case Acquisition other -> throw new AssertionError(other);
         };

@@ -35,9 +35,9 @@ final class PinSimulation {
     private final Random random;
     private final SafetyRules rules;
     private final List<Pod> pods = new ArrayList<>();
-    private final Redlock administrator;
+    private final InternalRedlock administrator;
     private final List<String> idsThatMustNotClear = new ArrayList<>();
-    private @Nullable Lease ordinaryLease;
+    private @Nullable InternalLease ordinaryLease;
     private @Nullable String violation;
     private boolean isFaulty;
     private long lastUsedAt;
@@ -118,9 +118,9 @@ final class PinSimulation {
         setImpaired.accept(false);
     }
 
-    private void holdOrdinaryLeases(Redlock waiter) {
+    private void holdOrdinaryLeases(InternalRedlock waiter) {
         Contender.Listener listener = result -> {
-            Lease lease = ((Acquired) result).lease();
+            InternalLease lease = (InternalLease) ((Acquired) result).lease();
             checkNoHolder("an ordinary lease");
             ordinaryLease = lease;
             idsThatMustNotClear.add(lease.id());
@@ -149,8 +149,8 @@ final class PinSimulation {
         private final String name;
         private FakeDirectory directory = new FakeDirectory();
         private VirtualProcess process = new VirtualProcess(nodes);
-        private Redlock redlock;
-        private @Nullable Lease lease;
+        private InternalRedlock redlock;
+        private @Nullable InternalLease lease;
         private boolean isCalling;
         private boolean isTaskRunning;
         private boolean owesUnlock;
@@ -169,7 +169,7 @@ final class PinSimulation {
             this.redlock = newEngine();
         }
 
-        private Redlock newEngine() {
+        private InternalRedlock newEngine() {
             return nodes.engine(name, LEASE, process, rules)
                     .keepIn(directory.open(), "set")
                     .start();
@@ -188,7 +188,8 @@ final class PinSimulation {
             redlock = newEngine();
             isCalling = false;
             lease = null;
-            Contender.Listener listener = result -> lease = result instanceof Acquired(var resumed) ? resumed : null;
+            Contender.Listener listener =
+                    result -> lease = result instanceof Acquired(InternalLease resumed) ? resumed : null;
             redlock.resume(LOCK, 0, listener).start();
         }
 
@@ -219,7 +220,7 @@ final class PinSimulation {
             if (isCalling || !process.isAlive()) {
                 return;
             }
-            Lease held = lease;
+            InternalLease held = lease;
             if (held != null && (!isTaskRunning || !mayBlockLock())) {
                 call(() -> unlock(held)); // The sidecar also releases a key whose pin has ended.
             } else if (owesUnlock && !isTaskRunning) {
@@ -240,7 +241,7 @@ final class PinSimulation {
         }
 
         private void onResult(Acquisition result) {
-            if (!(result instanceof Acquired(var acquired))) {
+            if (!(result instanceof Acquired(InternalLease acquired))) {
                 if (nodes.now() - lastUsedAt > MAX_IDLE_NANOS
                         && pods.stream().noneMatch(Pod::mayBlockLock)
                         && !isOrdinaryLeaseHeld()) {
@@ -264,7 +265,7 @@ final class PinSimulation {
             });
         }
 
-        private void pin(Lease held, Consumer<Boolean> onDecided) {
+        private void pin(InternalLease held, Consumer<Boolean> onDecided) {
             long nanos = SECOND + random.nextLong((random.nextBoolean() ? 100 : 1000) * SECOND);
             long until = nodes.now() + nanos;
             protectedUntil = Math.min(protectedUntil, until);
@@ -280,7 +281,7 @@ final class PinSimulation {
             });
         }
 
-        private void unlock(Lease held) {
+        private void unlock(InternalLease held) {
             held.release();
             idsThatMustNotClear.add(held.id());
             lease = null;

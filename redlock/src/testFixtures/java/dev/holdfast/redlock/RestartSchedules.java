@@ -62,12 +62,12 @@ final class RestartSchedules {
         VirtualNodes others = VirtualNodes.withFixedLatency();
         boolean otherHolds = isAcquiredWithin(FakePod.TEN_ROUND_TRIPS, others);
         pod.restart(process -> others.engine("a", MAX_LEASE_DURATION, process, rules), "another set");
-        return otherHolds && pod.resume(LOCK).filter(Lease::isHeld).isPresent() ? TWO_HOLDERS : null;
+        return otherHolds && pod.resume(LOCK).filter(InternalLease::isHeld).isPresent() ? TWO_HOLDERS : null;
     }
 
     /** Two processes die, each with renewals on their way. The third extends the lease, and dies too. */
     private @Nullable String lateRenewalShortensTheLease() {
-        Lease lease = pod.acquireAndSave(LOCK);
+        InternalLease lease = pod.acquireAndSave(LOCK);
         for (int process = 0; process < 2; process++) {
             nodes.delayRequests(true);
             for (int renewal = 0; renewal < 5; renewal++) {
@@ -86,7 +86,7 @@ final class RestartSchedules {
     }
 
     private @Nullable String diesBeforeItKeeps() {
-        Lease lease = pod.acquireAndSave(LOCK);
+        InternalLease lease = pod.acquireAndSave(LOCK);
         pod.kill();
         lease.releaseAndKeep(MAX_LEASE_DURATION);
         pod.restart();
@@ -101,7 +101,7 @@ final class RestartSchedules {
     }
 
     private @Nullable String announcesItsEndAndPromises(boolean restarts) {
-        Lease lease = pod.acquireAndSave(LOCK);
+        InternalLease lease = pod.acquireAndSave(LOCK);
         pod.redlock.expireAfter(Duration.ofSeconds(1));
         nodes.delayRequests(true);
         if (restarts) {

@@ -46,7 +46,7 @@ abstract sealed class SimApp permits SimContender, SimLeader {
     abstract boolean isStuck();
 
     /** Asks the process how long the application may rely on this lease. */
-    abstract Duration requestValidity(Lease lease, Duration atMost);
+    abstract Duration requestValidity(InternalLease lease, Duration atMost);
 
     /** A node has answered the release of this attempt, or the request has timed out. */
     void onReleaseAnswered(String attempt) {}
@@ -75,11 +75,11 @@ abstract sealed class SimApp permits SimContender, SimLeader {
     }
 
     /** The index of the lease's lock on the nodes. */
-    int entryIndex(Lease lease) {
+    int entryIndex(InternalLease lease) {
         return lockIndex + lease.slot();
     }
 
-    SentAcquisition sent(Lease lease) {
+    SentAcquisition sent(InternalLease lease) {
         return Objects.requireNonNull(sent.get(entryIndex(lease)));
     }
 

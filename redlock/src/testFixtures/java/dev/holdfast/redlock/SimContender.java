@@ -25,7 +25,7 @@ final class SimContender extends SimApp {
     @Override
     void start() {
         AcquireAttempt before = saved;
-        Lease last = before == null ? null : before.lease;
+        InternalLease last = before == null ? null : before.lease;
         if (before == null || last == null) {
             pauseThenContend();
             return;
@@ -44,13 +44,13 @@ final class SimContender extends SimApp {
         AcquireAttempt next = new AcquireAttempt(false);
         next.resumes = before;
         current = next;
-        Contender contender = host.engine().resume(lock, last.slot(), next);
+        InternalContender contender = host.engine().resume(lock, last.slot(), next);
         next.contender = contender;
         host.deliver(SimHost.EventKind.TIMER, host.processNumber, contender::start);
         simulation.faultInjector.mayCrashWithin(host, 4 * simulation.settings.baseDelay, 10);
     }
 
-    private static String note(Lease lease) {
+    private static String note(InternalLease lease) {
         return Long.toString(lease.fencingToken());
     }
 
@@ -69,7 +69,7 @@ final class SimContender extends SimApp {
     }
 
     @Override
-    Duration requestValidity(Lease lease, Duration atMost) {
+    Duration requestValidity(InternalLease lease, Duration atMost) {
         return lease.promise(atMost);
     }
 
@@ -110,7 +110,7 @@ final class SimContender extends SimApp {
         Duration patience = waitTime();
         AcquireAttempt next = new AcquireAttempt(WaitMode.of(patience) instanceof WaitMode.WhileHolderSeemsCrashed);
         current = next;
-        Contender contender = host.engine().contend(lock, patience, next);
+        InternalContender contender = host.engine().contend(lock, patience, next);
         next.contender = contender;
         if (simulation.settings.usesPriorities && !simulation.faultsEnded) {
             contender.stand(random.oneOf(Standing.values()));
@@ -142,8 +142,8 @@ final class SimContender extends SimApp {
 
     /** One try to acquire the lock, and the lease that follows. */
     private final class AcquireAttempt implements Contender.Listener {
-        private @Nullable Contender contender;
-        private @Nullable Lease lease;
+        private @Nullable InternalContender contender;
+        private @Nullable InternalLease lease;
         private final boolean waitsForVanishedHolder;
         private final long startedAt = simulation.now;
         private boolean withdrawn;
@@ -173,7 +173,7 @@ final class SimContender extends SimApp {
             if (before != null) {
                 resumes = null;
                 onResumed(before, acquisition);
-            } else if (acquisition instanceof Acquired(Lease acquired)) {
+            } else if (acquisition instanceof Acquired(InternalLease acquired)) {
                 lease = acquired;
                 if (withdrawn) {
                     return; // The engine releases it.
@@ -191,8 +191,8 @@ final class SimContender extends SimApp {
         }
 
         private void onResumed(AcquireAttempt before, Acquisition acquisition) {
-            Lease last = Objects.requireNonNull(before.lease);
-            if (!(acquisition instanceof Acquired(Lease again))) {
+            InternalLease last = Objects.requireNonNull(before.lease);
+            if (!(acquisition instanceof Acquired(InternalLease again))) {
                 simulation.checker.onNotResumed(last);
                 saved = null;
                 pauseThenContend();
@@ -244,7 +244,7 @@ final class SimContender extends SimApp {
             simulation.statistics.add(Count.REFUSALS);
         }
 
-        private void hold(Lease held) {
+        private void hold(InternalLease held) {
             long leaseTime = simulation.settings.lease;
             long time = random.percent(70) ? random.below(leaseTime) : random.below(6 * leaseTime);
             if (random.percent(10)) {
@@ -273,7 +273,7 @@ final class SimContender extends SimApp {
         }
 
         /** Hands over without the knowledge of the application, which may still rely on its promises. */
-        private void handOver(Lease held, Departure how) {
+        private void handOver(InternalLease held, Departure how) {
             String successor = random.percent(50) ? "" : simulation.clusters.anySuccessor();
             long begunAt = simulation.now;
             handsOver = handsOver == Departure.VANISHED ? handsOver : how;
@@ -286,7 +286,7 @@ final class SimContender extends SimApp {
             });
         }
 
-        private void release(Lease held) {
+        private void release(InternalLease held) {
             simulation.checker.onStopped(SimContender.this, held);
             departure = held.isHeld() ? Departure.IN_ORDER : departure;
             if (random.percent(40)) {

@@ -36,7 +36,7 @@ final class SimHost {
     private final FakeDirectory directory = new FakeDirectory();
     private long pausedUntil;
     private boolean suspended;
-    private @Nullable Redlock engine;
+    private @Nullable InternalRedlock engine;
     private List<Integer> slots = List.of();
     private int[] recoveredByClock = {};
 
@@ -57,8 +57,8 @@ final class SimHost {
 
     private record Delivery(EventKind kind, int processNumber, Runnable task) {}
 
-    Redlock engine() {
-        Redlock running = engine;
+    InternalRedlock engine() {
+        InternalRedlock running = engine;
         if (running == null) {
             throw new IllegalStateException("no process runs");
         }
@@ -85,7 +85,7 @@ final class SimHost {
         }
         slots = config.slots();
         recoveredByClock = new int[nodes.size()];
-        engine = new Redlock(
+        engine = new InternalRedlock(
                 nodes,
                 simulation.clusters.name(index),
                 config.maxLeaseDuration(),

@@ -11,6 +11,7 @@ import dev.holdfast.redlock.election.Election;
 import dev.holdfast.redlock.election.Election.Condition;
 import dev.holdfast.redlock.election.ElectionEvent;
 import dev.holdfast.redlock.election.ElectionEvent.Reason;
+import dev.holdfast.redlock.election.InternalElection;
 import dev.holdfast.redlock.election.Leadership;
 import dev.holdfast.redlock.election.VirtualElection;
 import java.time.Duration;
@@ -40,12 +41,12 @@ final class SimLeader extends SimApp {
 
     private static final class ObservedTerm {
         private final String attempt;
-        private Lease lease;
+        private InternalLease lease;
         private boolean mustHandOver;
         private long endedAt;
         private int releaseResponses;
 
-        ObservedTerm(Lease lease, String attempt) {
+        ObservedTerm(InternalLease lease, String attempt) {
             this.lease = lease;
             this.attempt = attempt;
         }
@@ -59,7 +60,7 @@ final class SimLeader extends SimApp {
         return Objects.requireNonNull(driver);
     }
 
-    private Election election() {
+    private InternalElection election() {
         return driver().election;
     }
 
@@ -110,14 +111,14 @@ final class SimLeader extends SimApp {
     }
 
     @Override
-    Duration requestValidity(Lease lease, Duration atMost) {
+    Duration requestValidity(InternalLease lease, Duration atMost) {
         return election().promise(atMost) instanceof Leadership.Leading leading
                         && leading.fencingToken() == lease.fencingToken()
                 ? leading.validFor()
                 : Duration.ZERO;
     }
 
-    private void onResumed(Lease lease) {
+    private void onResumed(InternalLease lease) {
         ObservedTerm term = Objects.requireNonNull(last);
         simulation.checker.onResumed(this, term.lease, lease);
         term.lease = lease;
@@ -142,7 +143,7 @@ final class SimLeader extends SimApp {
         return CompletableFuture.completedFuture(null);
     }
 
-    private void onAcquired(Lease lease) {
+    private void onAcquired(InternalLease lease) {
         if (last == null || last.lease != lease) {
             require(election().mayLead() && !election().isSuspended(), I18, "a term began");
             last = new ObservedTerm(lease, sent(lease).attempt);

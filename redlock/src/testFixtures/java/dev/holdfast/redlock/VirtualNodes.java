@@ -83,26 +83,27 @@ public final class VirtualNodes {
     }
 
     /** A client that has started, in a process of its own. */
-    Redlock client(String name, Duration maxLeaseDuration) {
+    InternalRedlock client(String name, Duration maxLeaseDuration) {
         return client(name, maxLeaseDuration, new VirtualProcess(this));
     }
 
     /** A client that has started. */
-    public Redlock client(String name, Duration maxLeaseDuration, VirtualProcess process) {
+    public InternalRedlock client(String name, Duration maxLeaseDuration, VirtualProcess process) {
         return engine(name, maxLeaseDuration, process, SafetyRules.DEFAULT).start();
     }
 
     /** A client that has started, and reports to the observer. */
-    public Redlock client(String name, Duration maxLeaseDuration, VirtualProcess process, RedlockObserver observer) {
-        return new Redlock(links(process), name, maxLeaseDuration, process, observer).start();
+    public InternalRedlock client(
+            String name, Duration maxLeaseDuration, VirtualProcess process, RedlockObserver observer) {
+        return new InternalRedlock(links(process), name, maxLeaseDuration, process, observer).start();
     }
 
     /** Starts an operator that ends each quarantine after this bound, also by the clock. */
-    public Redlock operator(Duration maxLeaseDuration, Duration bound) {
+    public InternalRedlock operator(Duration maxLeaseDuration, Duration bound) {
         return operator(maxLeaseDuration, bound, new VirtualProcess(this), SafetyRules.DEFAULT);
     }
 
-    Redlock operator(Duration maxLeaseDuration, Duration bound, VirtualProcess process, SafetyRules rules) {
+    InternalRedlock operator(Duration maxLeaseDuration, Duration bound, VirtualProcess process, SafetyRules rules) {
         return engine("operator", maxLeaseDuration, process, rules)
                 .admitEarly(new EarlyAdmission() {
                     @Override
@@ -118,8 +119,8 @@ public final class VirtualNodes {
                 .start();
     }
 
-    Redlock engine(String name, Duration maxLeaseDuration, VirtualProcess process, SafetyRules rules) {
-        return new Redlock(
+    InternalRedlock engine(String name, Duration maxLeaseDuration, VirtualProcess process, SafetyRules rules) {
+        return new InternalRedlock(
                 links(process),
                 name,
                 maxLeaseDuration,

@@ -3,8 +3,8 @@ package dev.holdfast.sidecar;
 import dev.holdfast.contract.DurationText;
 import dev.holdfast.contract.LockFile.AppHealth;
 import dev.holdfast.redlock.Tick;
-import dev.holdfast.redlock.election.Election;
 import dev.holdfast.redlock.election.Election.Condition;
+import dev.holdfast.redlock.election.InternalElection;
 import dev.holdfast.redlock.election.Leadership;
 import java.io.IOException;
 import java.net.HttpURLConnection;
@@ -28,7 +28,7 @@ final class ApplicationProbe implements AutoCloseable {
     /** The default timeout of a kubelet's probes. */
     private static final int CONNECT_AND_READ_TIMEOUT_MILLIS = 1000;
 
-    private final Election election;
+    private final InternalElection election;
     private final Runnable onSuccess;
     private final Thread thread = Thread.ofVirtual().name("application-probe").unstarted(this::run);
     private AppHealth healthCheck;
@@ -70,7 +70,7 @@ final class ApplicationProbe implements AutoCloseable {
      * @param onSuccess runs after each successful request
      */
     ApplicationProbe(
-            Election election,
+            InternalElection election,
             AppHealth healthCheck,
             boolean presumedHealthy,
             Predicate<Exception> isStartupFailure,

@@ -1,8 +1,8 @@
 package dev.holdfast.sidecar;
 
 import dev.holdfast.redlock.Acquisition.Holder;
-import dev.holdfast.redlock.election.Election;
 import dev.holdfast.redlock.election.ElectionEvent;
+import dev.holdfast.redlock.election.InternalElection;
 import dev.holdfast.redlock.election.Leadership;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
@@ -12,7 +12,7 @@ import org.slf4j.event.Level;
 import org.slf4j.spi.LoggingEventBuilder;
 
 /** Logs each event of an election. */
-record ElectionEventLogger(Election election, BooleanSupplier isCpuStarved) implements Consumer<ElectionEvent> {
+record ElectionEventLogger(InternalElection election, BooleanSupplier isCpuStarved) implements Consumer<ElectionEvent> {
 
     private static final Logger log = LoggerFactory.getLogger("election");
 

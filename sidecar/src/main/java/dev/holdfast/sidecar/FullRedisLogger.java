@@ -2,9 +2,9 @@ package dev.holdfast.sidecar;
 
 import dev.holdfast.redlock.Acquisition;
 import dev.holdfast.redlock.Environment;
+import dev.holdfast.redlock.InternalObserver;
 import dev.holdfast.redlock.Lease;
 import dev.holdfast.redlock.LeaseEvent;
-import dev.holdfast.redlock.RedlockObserver;
 import dev.holdfast.redlock.Reply;
 import dev.holdfast.redlock.Request;
 import dev.holdfast.redlock.Tick;
@@ -19,7 +19,7 @@ import org.slf4j.Logger;
  * Logs once that a node set's Redis is out of memory, with the remedy, and once when that is over. Passes all events on
  * to another observer. Thread-safe.
  */
-final class FullRedisLogger implements RedlockObserver {
+final class FullRedisLogger implements InternalObserver {
 
     /** How long no node may refuse before the episode ends. A full node grants a few locks whenever a key expires. */
     private static final Duration QUIET_PERIOD = Duration.ofMinutes(1);
@@ -27,14 +27,14 @@ final class FullRedisLogger implements RedlockObserver {
     private final NodeSet set;
     private final Environment environment;
     private final Logger log;
-    private final RedlockObserver next;
+    private final InternalObserver next;
 
     /** The latest refusal of the current episode. Null between episodes. */
     private final AtomicReference<@Nullable Refusal> latestRefusal = new AtomicReference<>();
 
     private record Refusal(int node, Tick at) {}
 
-    FullRedisLogger(NodeSet set, Environment environment, Logger log, RedlockObserver next) {
+    FullRedisLogger(NodeSet set, Environment environment, Logger log, InternalObserver next) {
         this.set = set;
         this.environment = environment;
         this.log = log;

@@ -5,8 +5,8 @@ import dev.holdfast.contract.LockFile.IdleUntil;
 import dev.holdfast.redlock.Environment;
 import dev.holdfast.redlock.Standing;
 import dev.holdfast.redlock.election.ActiveTerm;
-import dev.holdfast.redlock.election.Election;
 import dev.holdfast.redlock.election.ElectionEvent;
+import dev.holdfast.redlock.election.InternalElection;
 import dev.holdfast.sidecar.pod.StartPolicy;
 import dev.holdfast.sidecar.workers.WorkerReport;
 import dev.holdfast.sidecar.workers.WorkerReport.Demand;
@@ -41,7 +41,7 @@ final class Priority {
     /** A holder is at fault once it has been unready for this long. The operator's {@code UnreadyPolicy} agrees. */
     private static final Duration UNREADY_GRACE_PERIOD = Duration.ofSeconds(15);
 
-    private final Election election;
+    private final InternalElection election;
     private final Environment environment;
     private final Runnable onPodConditionFlagsChanged;
 
@@ -68,7 +68,11 @@ final class Priority {
      *
      * @param onPodConditionFlagsChanged runs after each change of {@link #podConditionFlags}, on any thread
      */
-    Priority(Election election, StartPolicy start, Environment environment, Runnable onPodConditionFlagsChanged) {
+    Priority(
+            InternalElection election,
+            StartPolicy start,
+            Environment environment,
+            Runnable onPodConditionFlagsChanged) {
         this.election = election;
         this.environment = environment;
         this.onPodConditionFlagsChanged = onPodConditionFlagsChanged;

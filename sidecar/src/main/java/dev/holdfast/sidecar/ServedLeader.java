@@ -2,8 +2,8 @@ package dev.holdfast.sidecar;
 
 import dev.holdfast.contract.LockFile.AppHealth;
 import dev.holdfast.contract.ResignRequest;
-import dev.holdfast.redlock.election.Election;
 import dev.holdfast.redlock.election.Election.Condition;
+import dev.holdfast.redlock.election.InternalElection;
 import dev.holdfast.sidecar.config.LockConfig;
 import dev.holdfast.sidecar.kubernetes.PodView;
 import dev.holdfast.sidecar.pod.StartPolicy;
@@ -22,7 +22,7 @@ final class ServedLeader implements ServedLock {
 
     private static final Logger log = LoggerFactory.getLogger("config");
 
-    private final Election election;
+    private final InternalElection election;
     private final PreferenceRank preferenceRank;
     private final StartPolicy startPolicy;
     private final Runnable onHealthCheckPassed;
@@ -33,7 +33,7 @@ final class ServedLeader implements ServedLock {
 
     /** @param onHealthCheckPassed runs after each health check that succeeds */
     ServedLeader(
-            Election election,
+            InternalElection election,
             Priority priority,
             LockConfig config,
             StartPolicy startPolicy,
@@ -49,7 +49,7 @@ final class ServedLeader implements ServedLock {
         election.setHandOverTimeout(config.handOverTimeout());
     }
 
-    Election election() {
+    InternalElection election() {
         return election;
     }
 
@@ -64,7 +64,7 @@ final class ServedLeader implements ServedLock {
     }
 
     @Override
-    public List<Election> elections() {
+    public List<InternalElection> elections() {
         return List.of(election);
     }
 

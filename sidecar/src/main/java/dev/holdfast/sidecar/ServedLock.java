@@ -1,6 +1,6 @@
 package dev.holdfast.sidecar;
 
-import dev.holdfast.redlock.election.Election;
+import dev.holdfast.redlock.election.InternalElection;
 import dev.holdfast.sidecar.config.LockConfig;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -11,7 +11,7 @@ sealed interface ServedLock permits ServedLeader, ServedMutex, ServedShards {
     String name();
 
     /** The lock's elections: one for a Leader lock, one per shard for a Shards lock, and none for a Mutex lock. */
-    List<Election> elections();
+    List<InternalElection> elections();
 
     /**
      * Resumes the leases that the previous sidecar process saved, and returns their count. It does not wait for Redis.
@@ -43,6 +43,6 @@ sealed interface ServedLock permits ServedLeader, ServedMutex, ServedShards {
 
     /** Releases the lock immediately, because the application has exited. Blocks for at most two seconds. */
     default void release() {
-        elections().forEach(Election::close);
+        elections().forEach(InternalElection::close);
     }
 }

@@ -6,10 +6,10 @@ import static java.util.stream.Collectors.toMap;
 import dev.holdfast.contract.ResignRequest;
 import dev.holdfast.contract.Sharing;
 import dev.holdfast.redlock.Environment;
-import dev.holdfast.redlock.Redlock;
+import dev.holdfast.redlock.InternalRedlock;
 import dev.holdfast.redlock.Roster;
 import dev.holdfast.redlock.Standing;
-import dev.holdfast.redlock.election.Election;
+import dev.holdfast.redlock.election.InternalElection;
 import dev.holdfast.redlock.election.Shards;
 import dev.holdfast.sidecar.config.LockConfig;
 import dev.holdfast.sidecar.kubernetes.PodConditions;
@@ -33,7 +33,7 @@ import org.slf4j.LoggerFactory;
  *
  * @param enginesByNodeSetUid the lock engine of each node set, by the set's uid
  */
-record ServedLocks(List<ServedLock> all, Map<String, Redlock> enginesByNodeSetUid) {
+record ServedLocks(List<ServedLock> all, Map<String, InternalRedlock> enginesByNodeSetUid) {
 
     private static final Logger log = LoggerFactory.getLogger("config");
 
@@ -43,12 +43,12 @@ record ServedLocks(List<ServedLock> all, Map<String, Redlock> enginesByNodeSetUi
     }
 
     /** The elections of the locks of mode Leader. */
-    List<Election> leaderElections() {
+    List<InternalElection> leaderElections() {
         return ofType(ServedLeader.class).map(ServedLeader::election).toList();
     }
 
     /** The elections of all Leader locks and all shards. */
-    Stream<Election> elections() {
+    Stream<InternalElection> elections() {
         return all.stream().flatMap(lock -> lock.elections().stream());
     }
 
@@ -176,7 +176,7 @@ record ServedLocks(List<ServedLock> all, Map<String, Redlock> enginesByNodeSetUi
      * Starts to hand over all Leader locks and shards. The future completes when this pod has left the roster of every
      * Shards lock. A roster is the list in Redis of the pods that share a lock's shards.
      */
-    CompletableFuture<Void> stop(Consumer<Election> stopElection) {
+    CompletableFuture<Void> stop(Consumer<InternalElection> stopElection) {
         CompletableFuture<Void> gone = CompletableFuture.allOf(
                 all.stream().map(ServedLock::leaveShardRoster).toArray(CompletableFuture[]::new));
         elections().forEach(stopElection);

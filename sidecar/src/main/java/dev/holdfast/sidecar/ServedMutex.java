@@ -1,6 +1,6 @@
 package dev.holdfast.sidecar;
 
-import dev.holdfast.redlock.election.Election;
+import dev.holdfast.redlock.election.InternalElection;
 import dev.holdfast.sidecar.config.LockConfig;
 import dev.holdfast.sidecar.mutex.Mutex;
 import java.util.List;
@@ -18,7 +18,7 @@ record ServedMutex(Mutex mutex) implements ServedLock {
     }
 
     @Override
-    public List<Election> elections() {
+    public List<InternalElection> elections() {
         return List.of();
     }
 

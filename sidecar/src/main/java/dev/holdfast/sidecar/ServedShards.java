@@ -1,6 +1,6 @@
 package dev.holdfast.sidecar;
 
-import dev.holdfast.redlock.election.Election;
+import dev.holdfast.redlock.election.InternalElection;
 import dev.holdfast.redlock.election.Shards;
 import dev.holdfast.sidecar.config.LockConfig;
 import java.util.List;
@@ -20,14 +20,14 @@ record ServedShards(Shards shards, IntConsumer confirmResize) implements ServedL
     }
 
     @Override
-    public List<Election> elections() {
+    public List<InternalElection> elections() {
         return shards.elections();
     }
 
     @Override
     public long resumeSavedLeases() {
         return elections().stream()
-                .map(Election::resume)
+                .map(InternalElection::resume)
                 .filter(CompletableFuture::join)
                 .count();
     }

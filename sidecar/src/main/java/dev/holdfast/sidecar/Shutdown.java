@@ -1,10 +1,11 @@
 package dev.holdfast.sidecar;
 
 import dev.holdfast.redlock.Environment;
+import dev.holdfast.redlock.InternalRedlock;
 import dev.holdfast.redlock.LeaseTiming;
 import dev.holdfast.redlock.Redlock;
 import dev.holdfast.redlock.Tick;
-import dev.holdfast.redlock.election.Election;
+import dev.holdfast.redlock.election.InternalElection;
 import dev.holdfast.redlock.election.Leadership;
 import dev.holdfast.sidecar.kubernetes.ContainersPhase;
 import dev.holdfast.sidecar.kubernetes.OwnPod;
@@ -91,7 +92,7 @@ record Shutdown(
         }
     }
 
-    private static boolean isLeading(Election election) {
+    private static boolean isLeading(InternalElection election) {
         return election.leadership() instanceof Leadership.Leading;
     }
 
@@ -131,9 +132,9 @@ record Shutdown(
         // could work.
         keyLeaseRegistry.stopAcquiring();
         locks.all().forEach(ServedLock::stopAcquiring);
-        List<Election> following =
+        List<InternalElection> following =
                 locks.elections().filter(election -> !isLeading(election)).toList();
-        following.forEach(Election::stop);
+        following.forEach(InternalElection::stop);
         following.forEach(election -> election.await(WAIT_QUEUE_LEAVE_TIMEOUT));
         savedState.renewAllLeases();
         log.info("only the sidecar is replaced; the next process resumes the leases");
@@ -187,13 +188,13 @@ record Shutdown(
                     .completeOnTimeout(null, SHARD_ROSTER_LEAVE_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)
                     .join();
         }
-        Collection<Redlock> engines = locks.enginesByNodeSetUid().values();
+        Collection<InternalRedlock> engines = locks.enginesByNodeSetUid().values();
         // Draining also releases a lock that the Redis nodes granted just as the signal arrived. Otherwise the next
         // holder would have to wait for that lease to expire.
-        CompletableFuture.allOf(engines.stream().map(Redlock::drain).toArray(CompletableFuture[]::new))
+        CompletableFuture.allOf(engines.stream().map(InternalRedlock::drain).toArray(CompletableFuture[]::new))
                 .completeOnTimeout(null, REDIS_DRAIN_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)
                 .join();
-        engines.forEach(Redlock::close);
+        engines.forEach(InternalRedlock::close);
     }
 
     /**
@@ -256,7 +257,7 @@ record Shutdown(
      * {@code lockDelay}, the wait after a crashed holder. Always waiting for the whole {@code lockDelay} could stop the
      * work for minutes in each rollout.
      */
-    private static Duration releaseDelayAfterApplicationExit(Election election) {
+    private static Duration releaseDelayAfterApplicationExit(InternalElection election) {
         return Collections.min(
                 List.of(election.promisedFor(), election.settings().lockDelay()));
     }

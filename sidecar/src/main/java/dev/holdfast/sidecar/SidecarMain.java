@@ -8,11 +8,11 @@ import dev.holdfast.contract.PodContract;
 import dev.holdfast.contract.ResignRequest;
 import dev.holdfast.contract.SidecarVariables;
 import dev.holdfast.redlock.Environment;
-import dev.holdfast.redlock.Redlock;
+import dev.holdfast.redlock.InternalRedlock;
 import dev.holdfast.redlock.RedlockObserver;
 import dev.holdfast.redlock.SystemEnvironment;
 import dev.holdfast.redlock.Tick;
-import dev.holdfast.redlock.election.Election;
+import dev.holdfast.redlock.election.InternalElection;
 import dev.holdfast.redlock.election.Shards;
 import dev.holdfast.redlock.redis.NodeSet;
 import dev.holdfast.sidecar.config.ClusterIpConnector;
@@ -93,7 +93,7 @@ public final class SidecarMain {
 
     private final Tick createdAt = environment.now();
     private final StartupQuorumGate startupQuorumGate = new StartupQuorumGate(environment);
-    private final Map<String, Redlock> enginesByNodeSetUid = new HashMap<>();
+    private final Map<String, InternalRedlock> enginesByNodeSetUid = new HashMap<>();
     private final ServedLocks locks;
     private final KeyLeaseRegistry keyLeaseRegistry;
     private final SavedState savedState;
@@ -262,7 +262,7 @@ public final class SidecarMain {
     }
 
     private ServedLeader createLeaderLock(LockConfig lock) {
-        Election election = new Election(engineFor(lock.nodeSet()), lock.lock());
+        InternalElection election = new InternalElection(engineFor(lock.nodeSet()), lock.lock());
         Priority priority = new Priority(
                 election,
                 startPolicy,
@@ -303,14 +303,14 @@ public final class SidecarMain {
                 (lock, watch) -> watch.start(environment, report -> maintained.reportMutex(lock, report))));
     }
 
-    private Redlock engineFor(NodeSet set) {
+    private InternalRedlock engineFor(NodeSet set) {
         return enginesByNodeSetUid.computeIfAbsent(set.uid(), _ -> {
             RedlockObserver observer = new FullRedisLogger(
                     set,
                     environment,
                     LoggerFactory.getLogger("redis"),
                     metrics.createObserver(set.name(), set.nodes().size()));
-            Redlock opened =
+            InternalRedlock opened =
                     ClusterIpConnector.openEngine(set, config.lockFolder(), config.podName(), environment, observer);
             savedState.enableSaving(opened, set.uid());
             apiListening.thenRun(opened::start);
@@ -470,7 +470,7 @@ public final class SidecarMain {
         if (!startPolicy.mayApplicationWorkWithoutPolling()) {
             enginesByNodeSetUid.values().forEach(nodes -> nodes.expireAfter(timeUntilKill));
             environment.after(timeUntilKill.toNanos(), () -> {
-                locks.stop(Election::stop);
+                locks.stop(InternalElection::stop);
                 keyLeaseRegistry.stop();
             });
         }

@@ -1,8 +1,8 @@
 package dev.holdfast.sidecar;
 
 import dev.holdfast.redlock.Environment;
+import dev.holdfast.redlock.InternalRedlock;
 import dev.holdfast.redlock.NodeStatus;
-import dev.holdfast.redlock.Redlock;
 import dev.holdfast.redlock.Tick;
 import java.time.Duration;
 import java.util.Collection;
@@ -27,18 +27,18 @@ final class StartupQuorumGate {
     }
 
     /** Returns why the application must not start yet; empty if it may start. */
-    Optional<String> startupBlockReason(Collection<Redlock> nodeSets) {
+    Optional<String> startupBlockReason(Collection<InternalRedlock> nodeSets) {
         boolean hasTimedOut = environment.now().leastSince(startedAt) >= MAX_STARTUP_DELAY.toNanos();
         return hasTimedOut || hasQuorums(nodeSets)
                 ? Optional.empty()
                 : Optional.of("the sidecar has not reached a quorum of its Redis nodes yet");
     }
 
-    static boolean hasQuorums(Collection<Redlock> nodeSets) {
+    static boolean hasQuorums(Collection<InternalRedlock> nodeSets) {
         return nodeSets.stream().allMatch(StartupQuorumGate::hasQuorum);
     }
 
-    private static boolean hasQuorum(Redlock nodeSet) {
+    private static boolean hasQuorum(InternalRedlock nodeSet) {
         long voting = nodeSet.nodeStatus().stream()
                 .filter(node -> node.state() == NodeStatus.State.VOTING)
                 .count();

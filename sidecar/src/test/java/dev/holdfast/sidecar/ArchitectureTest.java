@@ -18,7 +18,7 @@ import com.tngtech.archunit.junit.ArchTest;
 import com.tngtech.archunit.lang.ArchRule;
 import dev.holdfast.contract.Start;
 import dev.holdfast.logging.VisibleText;
-import dev.holdfast.redlock.election.Election;
+import dev.holdfast.redlock.election.InternalElection;
 import dev.holdfast.sidecar.config.SidecarConfig;
 import dev.holdfast.sidecar.pod.StartPolicy;
 
@@ -124,7 +124,7 @@ class ArchitectureTest {
             .that()
             .doNotBelongToAnyOf(Priority.class)
             .should()
-            .accessTargetWhere(target(owner(type(Election.class))).and(target(name("stand"))));
+            .accessTargetWhere(target(owner(type(InternalElection.class))).and(target(name("stand"))));
 
     /** All other code asks the policy what to do, and not how the pod starts. */
     @ArchTest

@@ -2,7 +2,7 @@ package dev.holdfast.sidecar;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.holdfast.redlock.RedlockObserver;
+import dev.holdfast.redlock.InternalObserver;
 import dev.holdfast.redlock.Reply;
 import dev.holdfast.redlock.Request;
 import dev.holdfast.redlock.redis.NodeSet;
@@ -38,7 +38,7 @@ class FullRedisLoggerTest {
                     NodeSet.Security.none()),
             time,
             new EventRecordingLogger(new SubstituteLogger("redis", lines, false), lines),
-            RedlockObserver.NONE);
+            (_, _, _, _) -> {});
 
     @Test
     void anEpisodeLastsUntilTheFullNodeGrantsLocksAfterAMinuteWithoutRefusals() {
@@ -67,7 +67,7 @@ class FullRedisLoggerTest {
     void everyKindOfEventIsPassedOn() {
         assertThat(FullRedisLogger.class.getDeclaredMethods())
                 .extracting(Method::getName)
-                .containsAll(List.of(RedlockObserver.class.getMethods()).stream()
+                .containsAll(List.of(InternalObserver.class.getMethods()).stream()
                         .map(Method::getName)
                         .toList());
     }

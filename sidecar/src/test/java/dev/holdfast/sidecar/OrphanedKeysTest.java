@@ -5,8 +5,8 @@ import static java.time.Duration.ofSeconds;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import dev.holdfast.redlock.InternalRedlock;
 import dev.holdfast.redlock.Lock;
-import dev.holdfast.redlock.Redlock;
 import dev.holdfast.redlock.redis.RedisCluster;
 import dev.holdfast.sidecar.kubernetes.ContainerRestarts;
 import dev.holdfast.sidecar.mutex.Caller;
@@ -37,7 +37,7 @@ class OrphanedKeysTest {
     void keyIsReleasedOnlyIfItsCallerIsCertainlyDead(
             int started, int restarted, boolean hasSecondContainer, int reported, boolean isKept) throws Exception {
         try (RedisCluster cluster = new RedisCluster(1, LEASE);
-                Redlock redlock = cluster.client("pod")) {
+                InternalRedlock redlock = cluster.client("pod")) {
             FakeTime time = new FakeTime();
             KeyLeaseRegistry keyLeaseRegistry = new KeyLeaseRegistry(time, Clock.systemUTC(), (_, _) -> {});
             new Mutex(redlock, Lock.named("orders", LEASE), keyLeaseRegistry, LEASE)
@@ -75,7 +75,7 @@ class OrphanedKeysTest {
     void pinEndsOnlyWhenEveryContainerHasRestarted(
             Caller.Kind kind, int restarted, boolean hasSecondContainer, boolean isKept) throws Exception {
         try (RedisCluster cluster = new RedisCluster(1, LEASE);
-                Redlock redlock = cluster.client("pod")) {
+                InternalRedlock redlock = cluster.client("pod")) {
             FakeTime time = new FakeTime();
             Clock clock = Clock.fixed(Instant.EPOCH, ZoneOffset.UTC);
             KeyLeaseRegistry keyLeaseRegistry = new KeyLeaseRegistry(time, clock, (_, _) -> {});

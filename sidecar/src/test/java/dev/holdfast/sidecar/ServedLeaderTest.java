@@ -13,8 +13,8 @@ import dev.holdfast.redlock.Standing;
 import dev.holdfast.redlock.VirtualNodes;
 import dev.holdfast.redlock.VirtualProcess;
 import dev.holdfast.redlock.election.ActiveTerm;
-import dev.holdfast.redlock.election.Election;
 import dev.holdfast.redlock.election.ElectionFault;
+import dev.holdfast.redlock.election.InternalElection;
 import dev.holdfast.redlock.election.VirtualElection;
 import dev.holdfast.redlock.redis.NodeSet;
 import dev.holdfast.redlock.redis.NodeSet.Security;
@@ -45,7 +45,7 @@ class ServedLeaderTest {
     private final VirtualProcess process = new VirtualProcess(nodes);
     private final VirtualElection driver =
             new VirtualElection(nodes.client("pod-a", LEASE, process), LOCK, process, ElectionFault.NONE);
-    private final Election election = driver.election;
+    private final InternalElection election = driver.election;
 
     private static LockConfig config(Optional<Duration> handOverTimeout) {
         var unused = new NodeSet(
@@ -128,7 +128,7 @@ class ServedLeaderTest {
         Priority priority = start(Start.Always).priority();
         priority.setEventThatEndsIdlePriority(Optional.of(IdleUntil.Asked));
         VirtualProcess other = new VirtualProcess(nodes);
-        Election standby =
+        InternalElection standby =
                 new VirtualElection(nodes.client("pod-b", LEASE, other), LOCK, other, ElectionFault.NONE).election;
         standby.stand(Standing.WORKS, true);
         standby.start();

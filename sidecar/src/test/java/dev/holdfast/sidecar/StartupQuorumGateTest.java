@@ -4,7 +4,7 @@ import static java.time.Duration.ofSeconds;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import dev.holdfast.redlock.Redlock;
+import dev.holdfast.redlock.InternalRedlock;
 import dev.holdfast.redlock.redis.RedisCluster;
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -19,8 +19,8 @@ class StartupQuorumGateTest {
         try (RedisCluster up = new RedisCluster(1, ofSeconds(10));
                 RedisCluster down = new RedisCluster(1, ofSeconds(10))) {
             down.server(0).kill();
-            Redlock reached = up.client("pod-a");
-            List<Redlock> both = List.of(reached, down.client("pod-a"));
+            InternalRedlock reached = up.client("pod-a");
+            List<InternalRedlock> both = List.of(reached, down.client("pod-a"));
             await().until(() ->
                     startupQuorumGate.startupBlockReason(List.of(reached)).isEmpty());
 

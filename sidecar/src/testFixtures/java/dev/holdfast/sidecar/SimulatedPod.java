@@ -2,14 +2,14 @@ package dev.holdfast.sidecar;
 
 import dev.holdfast.contract.LockFile.IdleUntil;
 import dev.holdfast.contract.Start;
+import dev.holdfast.redlock.InternalRedlock;
 import dev.holdfast.redlock.Lock;
-import dev.holdfast.redlock.Redlock;
 import dev.holdfast.redlock.Standing;
 import dev.holdfast.redlock.VirtualNodes;
 import dev.holdfast.redlock.VirtualProcess;
 import dev.holdfast.redlock.election.ActiveTerm;
-import dev.holdfast.redlock.election.Election;
 import dev.holdfast.redlock.election.ElectionFault;
+import dev.holdfast.redlock.election.InternalElection;
 import dev.holdfast.redlock.election.VirtualElection;
 import dev.holdfast.sidecar.kubernetes.ContainersPhase;
 import dev.holdfast.sidecar.pod.StartPolicy;
@@ -44,8 +44,8 @@ final class SimulatedPod implements WorkerHost {
 
     final Sidecar sidecar;
     final VirtualProcess process;
-    final Redlock engine;
-    final Election election;
+    final InternalRedlock engine;
+    final InternalElection election;
     final Priority priority;
     Application application = Application.NEVER_ASKS;
 

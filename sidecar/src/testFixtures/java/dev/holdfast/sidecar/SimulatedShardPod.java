@@ -4,7 +4,7 @@ import dev.holdfast.redlock.Lock;
 import dev.holdfast.redlock.VirtualNodes;
 import dev.holdfast.redlock.VirtualProcess;
 import dev.holdfast.redlock.election.ActiveTerm;
-import dev.holdfast.redlock.election.Election;
+import dev.holdfast.redlock.election.InternalElection;
 import dev.holdfast.redlock.election.Shards;
 import dev.holdfast.redlock.election.VirtualElection;
 import dev.holdfast.sidecar.workers.WorkerCoordinator;
@@ -59,7 +59,7 @@ final class SimulatedShardPod implements WorkerHost {
         WorkerCoordinator.PollResponse response =
                 workerCoordinator.poll(new WorkerCoordinator.PollRequest(WORKER, tokens, true, false));
         Map<Integer, Grant> grants = new HashMap<>();
-        List<Election> elections = shards.elections();
+        List<InternalElection> elections = shards.elections();
         for (int shard = 0; shard < elections.size(); shard++) {
             Optional<ActiveTerm> term = elections.get(shard).term();
             Duration validFor = term.map(response.validityByTerm()::get).orElse(Duration.ZERO);
@@ -78,7 +78,7 @@ final class SimulatedShardPod implements WorkerHost {
         if (shard >= shards.elections().size()) {
             return;
         }
-        Election election = shards.elections().get(shard);
+        InternalElection election = shards.elections().get(shard);
         Optional<ActiveTerm> term = election.term().filter(it -> it.fencingToken() == token);
         term.ifPresent(it -> workerCoordinator.onShardResigning(WORKER, shard, it));
         if (!workerCoordinator.acceptsShards()) {

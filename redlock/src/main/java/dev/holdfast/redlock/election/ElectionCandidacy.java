@@ -1,7 +1,8 @@
 package dev.holdfast.redlock.election;
 
 import dev.holdfast.redlock.Contender;
-import dev.holdfast.redlock.Redlock;
+import dev.holdfast.redlock.InternalContender;
+import dev.holdfast.redlock.InternalRedlock;
 import dev.holdfast.redlock.Standing;
 import dev.holdfast.redlock.Tick;
 import java.time.Duration;
@@ -18,7 +19,7 @@ final class ElectionCandidacy {
     /** The default backoff before a process campaigns again after it has given up the lock. */
     static final Duration DEFAULT_BACKOFF = Duration.ofSeconds(1);
 
-    private final Redlock redlock;
+    private final InternalRedlock redlock;
     private final ElectionDriver driver;
     private volatile Standing priority = Standing.WORKS;
     private boolean applicationWantsLock;
@@ -33,9 +34,9 @@ final class ElectionCandidacy {
      */
     private volatile boolean isInLongBackoff;
 
-    private @Nullable Contender campaigningContender;
+    private @Nullable InternalContender campaigningContender;
 
-    ElectionCandidacy(Redlock redlock, ElectionDriver driver) {
+    ElectionCandidacy(InternalRedlock redlock, ElectionDriver driver) {
         this.redlock = redlock;
         this.driver = driver;
         this.backoffStartedAt = redlock.now();
@@ -82,7 +83,7 @@ final class ElectionCandidacy {
      * Starts a contender, which tries to acquire the lock once the backoff has ended. Changes of the priority are
      * passed on to it until {@link #endCampaign}.
      */
-    void startCampaign(Contender contender) {
+    void startCampaign(InternalContender contender) {
         campaigningContender = contender;
         Duration left = campaignBackoff.minusNanos(redlock.now().leastSince(backoffStartedAt));
         isInLongBackoff = left.compareTo(DEFAULT_BACKOFF) > 0;
@@ -105,12 +106,12 @@ final class ElectionCandidacy {
      * Starts a contender that only watches the lock. It gets the lowest priority, so that other processes do not take
      * it for a better candidate.
      */
-    void startWatching(Contender contender) {
+    void startWatching(InternalContender contender) {
         contender.stand(Standing.LEAVING, preferenceRank);
         contender.start(Contender.FOREVER);
     }
 
-    private void onLongBackoffEnding(Contender contender) {
+    private void onLongBackoffEnding(InternalContender contender) {
         if (contender == campaigningContender) {
             isInLongBackoff = false;
             applyPriority();

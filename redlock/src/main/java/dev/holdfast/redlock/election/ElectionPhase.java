@@ -1,6 +1,6 @@
 package dev.holdfast.redlock.election;
 
-import dev.holdfast.redlock.Contender;
+import dev.holdfast.redlock.InternalContender;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
@@ -22,7 +22,7 @@ sealed interface ElectionPhase {
     }
 
     /** The contender with which this process campaigns or watches the lock; null in all other phases. */
-    default @Nullable Contender contender() {
+    default @Nullable InternalContender contender() {
         return null;
     }
 
@@ -32,10 +32,10 @@ sealed interface ElectionPhase {
     /**
      * This process may not lead, because it is suspended or a condition is not met. It only tracks who holds the lock.
      */
-    record Watching(Contender contender) implements ElectionPhase {}
+    record Watching(InternalContender contender) implements ElectionPhase {}
 
     /** This process waits in the lock's queue. It may still be in the backoff that follows its last term. */
-    record Campaigning(Contender contender) implements ElectionPhase {}
+    record Campaigning(InternalContender contender) implements ElectionPhase {}
 
     record Leading(Term term) implements ElectionPhase {}
 

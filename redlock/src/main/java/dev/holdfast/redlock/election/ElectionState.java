@@ -3,12 +3,14 @@ package dev.holdfast.redlock.election;
 import dev.holdfast.redlock.Acquisition;
 import dev.holdfast.redlock.Acquisition.Holder;
 import dev.holdfast.redlock.Contender;
+import dev.holdfast.redlock.InternalContender;
+import dev.holdfast.redlock.InternalLease;
+import dev.holdfast.redlock.InternalRedlock;
 import dev.holdfast.redlock.Lease;
 import dev.holdfast.redlock.Lease.Departure;
 import dev.holdfast.redlock.LeaseEvent;
 import dev.holdfast.redlock.Lock;
 import dev.holdfast.redlock.NodeStatus;
-import dev.holdfast.redlock.Redlock;
 import dev.holdfast.redlock.SavedLeases;
 import dev.holdfast.redlock.Standing;
 import dev.holdfast.redlock.election.Election.Condition;
@@ -105,7 +107,7 @@ class ElectionState {
     /** How often a hand-over that is waiting for a worker to stop checks whether it must keep waiting. */
     private static final Duration WORKER_CHECK_INTERVAL = Duration.ofMillis(250);
 
-    final Redlock redlock;
+    final InternalRedlock redlock;
     final ElectionDriver driver;
     final ElectionCandidacy candidacy;
     final HandOverTimeout handOverTimeout = new HandOverTimeout();
@@ -121,10 +123,10 @@ class ElectionState {
      */
     private volatile CompletionStage<?> releaseAllowedFuture = CompletableFuture.completedFuture(null);
 
-    private volatile Predicate<Lease> termStartGuard = _ -> true;
-    private volatile Predicate<Lease> validityExtensionGuard = _ -> true;
+    private volatile Predicate<InternalLease> termStartGuard = _ -> true;
+    private volatile Predicate<InternalLease> validityExtensionGuard = _ -> true;
 
-    /** The pod that gets this shard if the application resigns it; empty for any. See {@link Election#setStandbyPodForShard}. */
+    /** The pod that gets this shard if the application resigns it; empty for any. See {@link InternalElection#setStandbyPodForShard}. */
     volatile String standbyPodForShard = "";
 
     private volatile boolean isStopping;
@@ -149,7 +151,7 @@ class ElectionState {
 
     private boolean wasSupervisedAtTermEnd;
 
-    ElectionState(Redlock redlock, Lock lock, ElectionDriver driver) {
+    ElectionState(InternalRedlock redlock, Lock lock, ElectionDriver driver) {
         redlock.check(lock);
         this.redlock = redlock;
         this.lock = lock;
@@ -218,18 +220,18 @@ class ElectionState {
     }
 
     private static Optional<Holder> observedHolder(ElectionPhase phase) {
-        return Optional.ofNullable(phase.contender()).flatMap(Contender::holder);
+        return Optional.ofNullable(phase.contender()).flatMap(InternalContender::holder);
     }
 
     void addListener(Function<ElectionEvent, CompletableFuture<?>> listener) {
         listeners.add(listener);
     }
 
-    void setTermStartGuard(Predicate<Lease> guard) {
+    void setTermStartGuard(Predicate<InternalLease> guard) {
         termStartGuard = guard;
     }
 
-    void setValidityExtensionGuard(Predicate<Lease> guard) {
+    void setValidityExtensionGuard(Predicate<InternalLease> guard) {
         validityExtensionGuard = guard;
     }
 
@@ -471,17 +473,17 @@ class ElectionState {
      */
     private void enterNonLeaderPhase() {
         ElectionPhase last = phase;
-        Optional.ofNullable(last.contender()).ifPresent(Contender::withdraw);
+        Optional.ofNullable(last.contender()).ifPresent(InternalContender::withdraw);
         if (isStopping) {
             enterPhase(new Stopped());
         } else if (!isCampaignEnabled) {
             enterPhase(new Idle());
         } else if (mayCampaign()) {
-            Contender contender = new CampaignListener().contender;
+            InternalContender contender = new CampaignListener().contender;
             enterPhase(new Campaigning(contender));
             candidacy.startCampaign(contender);
         } else {
-            Contender contender = new CampaignListener().contender;
+            InternalContender contender = new CampaignListener().contender;
             enterPhase(new Watching(contender));
             candidacy.startWatching(contender);
         }
@@ -490,7 +492,7 @@ class ElectionState {
         }
     }
 
-    private void onAcquired(Contender contender, Lease lease) {
+    private void onAcquired(InternalContender contender, InternalLease lease) {
         if (contender != phase.contender()) {
             return; // That contender was withdrawn, so the engine releases its lease.
         }
@@ -502,7 +504,7 @@ class ElectionState {
         emit(new ElectionEvent.Acquired(lease.fencingToken()));
     }
 
-    private void onLeaseEvent(@Nullable Lease lease, LeaseEvent event) {
+    private void onLeaseEvent(@Nullable InternalLease lease, LeaseEvent event) {
         Term term = phase.term();
         if (term != null && term.lease == lease) {
             long token = term.lease.fencingToken();
@@ -663,12 +665,12 @@ class ElectionState {
      * event loop.
      */
     private final class CampaignListener implements Contender.Listener {
-        private final Contender contender = redlock.contend(lock, Contender.FOREVER, this);
-        private @Nullable Lease acquiredLease;
+        private final InternalContender contender = redlock.contend(lock, Contender.FOREVER, this);
+        private @Nullable InternalLease acquiredLease;
 
         @Override
         public void onResult(Acquisition acquisition) {
-            if (acquisition instanceof Acquisition.Acquired(var lease)) {
+            if (acquisition instanceof Acquisition.Acquired(InternalLease lease)) {
                 acquiredLease = lease;
                 driver.submit(() -> onAcquired(contender, lease));
             }
@@ -700,7 +702,7 @@ class ElectionState {
     private final class ResumeListener implements Contender.Listener {
         private final Term.SavedTerm savedTerm;
         private final CompletableFuture<Boolean> isResumed = new CompletableFuture<>();
-        private @Nullable Lease acquiredLease;
+        private @Nullable InternalLease acquiredLease;
 
         ResumeListener(Term.SavedTerm savedTermState) {
             this.savedTerm = savedTermState;
@@ -708,7 +710,7 @@ class ElectionState {
 
         @Override
         public void onResult(Acquisition acquisition) {
-            if (acquisition instanceof Acquisition.Acquired(var lease)) {
+            if (acquisition instanceof Acquisition.Acquired(InternalLease lease)) {
                 acquiredLease = lease;
                 Term term = Term.resume(lease, savedTerm, redlock::now);
                 if (savedTerm.requestedEndReason().isPresent()) {

@@ -4,7 +4,7 @@ import static java.util.concurrent.TimeUnit.MICROSECONDS;
 import static java.util.concurrent.TimeUnit.MILLISECONDS;
 
 import dev.holdfast.redlock.Environment;
-import dev.holdfast.redlock.Lease;
+import dev.holdfast.redlock.InternalLease;
 import dev.holdfast.redlock.Roster;
 import dev.holdfast.redlock.Tick;
 import dev.holdfast.redlock.election.ElectionEvent.Reason;
@@ -56,13 +56,13 @@ final class ShardMembership {
     private volatile Participation participation = new Participation.Absent();
 
     /** One election per shard, for the current shard count. */
-    private volatile List<Election> elections;
+    private volatile List<InternalElection> elections;
 
     /**
      * The elections for a new shard count, to which this pod switches once it has left the roster; null if no resize is
      * pending.
      */
-    private @Nullable List<Election> pendingResizeElections;
+    private @Nullable List<InternalElection> pendingResizeElections;
 
     private volatile boolean isSuspended;
     private boolean isWorkFailing;
@@ -126,7 +126,7 @@ final class ShardMembership {
             Environment environment,
             Roster roster,
             LocalPod localPod,
-            List<Election> elections,
+            List<InternalElection> elections,
             Supplier<Duration> leaseDuration,
             Runnable onParticipationChanged) {
         this.elections = elections;
@@ -184,7 +184,7 @@ final class ShardMembership {
         return participation;
     }
 
-    List<Election> elections() {
+    List<InternalElection> elections() {
         return elections;
     }
 
@@ -227,7 +227,7 @@ final class ShardMembership {
         updateDemand((it, _) -> it.setPaused(isSuspended || pendingResizeElections != null));
     }
 
-    synchronized void resize(List<Election> next) {
+    synchronized void resize(List<InternalElection> next) {
         pendingResizeElections = next.size() == ownEntry.shardCount() ? null : next;
         suspend(isSuspended);
         requestEarlyPoll();
@@ -311,7 +311,7 @@ final class ShardMembership {
      * needed because a pod that was frozen or partitioned still contends according to its old plan, while pods with a
      * different shard count may have started in the meantime.
      */
-    synchronized boolean tryAcceptAcquiredShard(Lease acquired) {
+    synchronized boolean tryAcceptAcquiredShard(InternalLease acquired) {
         Tick now = environment.now();
         requestEarlyPoll();
         boolean mayBegin = isMembershipValid(now)
@@ -328,7 +328,7 @@ final class ShardMembership {
      * Whether the validity of a shard that is being handed over may be extended. This pod's roster entry must outlast
      * the extended validity.
      */
-    synchronized boolean mayExtendValidityInHandOver(Lease shardLease) {
+    synchronized boolean mayExtendValidityInHandOver(InternalLease shardLease) {
         return entryWrittenAt != null
                 && environment.now().mostSince(entryWrittenAt)
                         < shardLease.leaseDuration().toNanos();

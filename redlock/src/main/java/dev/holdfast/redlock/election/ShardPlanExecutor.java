@@ -2,7 +2,7 @@ package dev.holdfast.redlock.election;
 
 import static dev.holdfast.redlock.election.ShardPlan.NO_POD;
 
-import dev.holdfast.redlock.Lease;
+import dev.holdfast.redlock.InternalLease;
 import dev.holdfast.redlock.Tick;
 import dev.holdfast.redlock.election.ElectionEvent.Reason;
 import java.util.ArrayList;
@@ -18,14 +18,14 @@ import org.jspecify.annotations.Nullable;
  */
 final class ShardPlanExecutor {
 
-    private final List<Election> elections;
+    private final List<InternalElection> elections;
     private final boolean[] isShardWanted;
 
     /**
      * The leases that {@link ShardMembership#tryAcceptAcquiredShard} has accepted. They are tracked here because an election exposes its
      * lease only a moment later.
      */
-    private final List<Lease> acceptedShardLeases = new ArrayList<>();
+    private final List<InternalLease> acceptedShardLeases = new ArrayList<>();
 
     /**
      * For each shard, the pod to which this pod is handing it over. An element is cleared when the roster shows an
@@ -41,7 +41,7 @@ final class ShardPlanExecutor {
     private final @Nullable Tick[] lastPlannedAsOwnerOrStandbyAt;
 
     /** Adopts the shards that this pod already holds, and keeps the elections of all other shards idle. */
-    ShardPlanExecutor(List<Election> elections) {
+    ShardPlanExecutor(List<InternalElection> elections) {
         this.elections = elections;
         this.isShardWanted = new boolean[elections.size()];
         this.successorPodByShard = new String[elections.size()];
@@ -70,11 +70,11 @@ final class ShardPlanExecutor {
      * been notified yet.
      */
     boolean holdsAnyShard() {
-        return acceptedShardLeases.stream().anyMatch(Lease::isHeld)
-                || elections.stream().anyMatch(Election::isLeadingOrReleasing);
+        return acceptedShardLeases.stream().anyMatch(InternalLease::isHeld)
+                || elections.stream().anyMatch(InternalElection::isLeadingOrReleasing);
     }
 
-    void onLeaseAccepted(Lease lease) {
+    void onLeaseAccepted(InternalLease lease) {
         acceptedShardLeases.removeIf(earlier -> !earlier.isHeld());
         acceptedShardLeases.add(lease);
     }
@@ -94,7 +94,11 @@ final class ShardPlanExecutor {
 
     /** Whether this pod holds the shard, and does not hand it over. */
     private boolean holdsWithoutHandOver(int shard) {
-        return elections.get(shard).heldLease().filter(Lease::isPromising).isPresent();
+        return elections
+                .get(shard)
+                .heldLease()
+                .filter(InternalLease::isPromising)
+                .isPresent();
     }
 
     private long shardMask(IntPredicate isSet) {

@@ -1,8 +1,8 @@
 package dev.holdfast.redlock.election;
 
 import dev.holdfast.redlock.Environment;
+import dev.holdfast.redlock.InternalRedlock;
 import dev.holdfast.redlock.Lock;
-import dev.holdfast.redlock.Redlock;
 import dev.holdfast.redlock.Roster;
 import dev.holdfast.redlock.Tick;
 import java.time.Duration;
@@ -43,13 +43,13 @@ public final class Shards implements AutoCloseable {
     public static final int MOST = Long.SIZE;
 
     private final String lockName;
-    private final Redlock redlock;
-    private final Function<Lock, Election> electionFactory;
+    private final InternalRedlock redlock;
+    private final Function<Lock, InternalElection> electionFactory;
 
     /** One election per shard, for the largest shard count so far. Those beyond the current count stay idle. */
-    private final List<Election> elections = new CopyOnWriteArrayList<>();
+    private final List<InternalElection> elections = new CopyOnWriteArrayList<>();
 
-    private final List<ObjIntConsumer<Election>> electionInitializers = new ArrayList<>();
+    private final List<ObjIntConsumer<InternalElection>> electionInitializers = new ArrayList<>();
     private final Roster roster;
     private final ShardMembership membership;
     private final List<Runnable> observers = new CopyOnWriteArrayList<>();
@@ -89,17 +89,17 @@ public final class Shards implements AutoCloseable {
      * @throws IllegalArgumentException if the count is out of range, or the lock's lease duration does not fit the node
      *     set
      */
-    public Shards(Redlock redlock, Lock lock, int count, String machine, Environment environment) {
-        this(redlock, lock, count, machine, environment, shard -> new Election(redlock, shard));
+    public Shards(InternalRedlock redlock, Lock lock, int count, String machine, Environment environment) {
+        this(redlock, lock, count, machine, environment, shard -> new InternalElection(redlock, shard));
     }
 
     Shards(
-            Redlock redlock,
+            InternalRedlock redlock,
             Lock lock,
             int count,
             String machine,
             Environment environment,
-            Function<Lock, Election> electionFactory) {
+            Function<Lock, InternalElection> electionFactory) {
         this.lockName = lock.name();
         this.redlock = redlock;
         this.lockSettings = lock;
@@ -124,16 +124,16 @@ public final class Shards implements AutoCloseable {
     }
 
     /** Returns the elections of the first {@code count} shards, and creates any that do not exist yet. */
-    private synchronized List<Election> electionsFor(int count) {
+    private synchronized List<InternalElection> electionsFor(int count) {
         if (count < 2 || count > MOST) {
             throw new IllegalArgumentException("shards is " + count + "; set 2 to " + MOST);
         }
 
         for (int shard = elections.size(); shard < count; shard++) {
-            Election election = electionFactory.apply(lockSettings.shard(shard));
+            InternalElection election = electionFactory.apply(lockSettings.shard(shard));
             elections.add(election);
             election.setHandOverTimeout(handOverTimeout);
-            for (ObjIntConsumer<Election> action : electionInitializers) {
+            for (ObjIntConsumer<InternalElection> action : electionInitializers) {
                 action.accept(election, shard);
             }
             if (isStarted) {
@@ -154,7 +154,7 @@ public final class Shards implements AutoCloseable {
      * class starts them, and decides which of them campaign. After {@link #resize}, a later call returns a different
      * list.
      */
-    public List<Election> elections() {
+    public List<InternalElection> elections() {
         return membership.elections();
     }
 
@@ -162,7 +162,7 @@ public final class Shards implements AutoCloseable {
      * Runs an action for each existing election with its shard index, and later for each election that {@link #resize}
      * adds, before that one starts. The action must not block.
      */
-    public synchronized void forEachElection(ObjIntConsumer<Election> action) {
+    public synchronized void forEachElection(ObjIntConsumer<InternalElection> action) {
         electionInitializers.add(action);
         IntStream.range(0, elections.size()).forEach(shard -> action.accept(elections.get(shard), shard));
     }
@@ -228,7 +228,7 @@ public final class Shards implements AutoCloseable {
 
     /**
      * Sets the hand-over timeout of all shards: how long a shard that must move waits for its worker. See
-     * {@link Election#setHandOverTimeout}.
+     * {@link InternalElection#setHandOverTimeout}.
      */
     public void setHandOverTimeout(Optional<Duration> timeout) {
         handOverTimeout = timeout;
@@ -263,7 +263,7 @@ public final class Shards implements AutoCloseable {
 
     /**
      * Starts the elections, continues resumed terms, and waits for the application to poll. Call it once, after
-     * {@link Election#resume}.
+     * {@link InternalElection#resume}.
      */
     public synchronized void start() {
         forEachElection((election, _) -> {
@@ -276,7 +276,7 @@ public final class Shards implements AutoCloseable {
             });
         });
         membership.start();
-        elections.forEach(Election::start);
+        elections.forEach(InternalElection::start);
         isStarted = true;
     }
 
@@ -359,7 +359,7 @@ public final class Shards implements AutoCloseable {
     @Override
     public void close() {
         CompletableFuture<Void> gone = stop();
-        elections.forEach(Election::closeAsync);
+        elections.forEach(InternalElection::closeAsync);
         Tick began = redlock.now();
         Supplier<Duration> left =
                 () -> ElectionState.RELEASE_TIMEOUT.minusNanos(redlock.now().mostSince(began));

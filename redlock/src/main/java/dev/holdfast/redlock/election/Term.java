@@ -1,6 +1,6 @@
 package dev.holdfast.redlock.election;
 
-import dev.holdfast.redlock.Lease;
+import dev.holdfast.redlock.InternalLease;
 import dev.holdfast.redlock.Lease.Departure;
 import dev.holdfast.redlock.Tick;
 import dev.holdfast.redlock.election.ElectionEvent.Reason;
@@ -42,7 +42,7 @@ final class Term {
     /** The maximum length of a successor's name that is saved. No holder has a longer name. */
     private static final int MAX_SUCCESSOR_NAME_LENGTH = 317;
 
-    final Lease lease;
+    final InternalLease lease;
     final Instant startedAt;
     private final int shardCount;
 
@@ -59,20 +59,20 @@ final class Term {
 
     private record LongestGrant(Tick at, Duration validFor) {}
 
-    private Term(Lease lease, Instant since, int shardCount) {
+    private Term(InternalLease lease, Instant since, int shardCount) {
         this.shardCount = shardCount;
         this.lease = lease;
         this.startedAt = since;
     }
 
-    static Term begin(Lease lease, Instant since, int shardCount) {
+    static Term begin(InternalLease lease, Instant since, int shardCount) {
         Term term = new Term(lease, since, shardCount);
         term.save();
         return term;
     }
 
     /** Restores a term from the state that an earlier process saved with the lease. */
-    static Term resume(Lease lease, SavedTerm savedTerm, Supplier<Tick> clock) {
+    static Term resume(InternalLease lease, SavedTerm savedTerm, Supplier<Tick> clock) {
         Term term = new Term(lease, savedTerm.startedAt, savedTerm.shardCount);
         // The saved state does not say who has received the validity.
         term.recordGrantToOtherCallers(lease.promisedFor(), clock.get());

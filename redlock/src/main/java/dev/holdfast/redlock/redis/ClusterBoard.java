@@ -194,7 +194,7 @@ public final class ClusterBoard {
         List<?> time = (List<?>) connection.call(new CommandArguments(Command.TIME));
         long now = Long.parseLong(Replies.stringAt(time, 0)) * 1000 + Long.parseLong(Replies.stringAt(time, 1)) / 1000;
         CommandArguments all = new CommandArguments(Command.MGET);
-        set.clusters().forEach(cluster -> all.add(set.keys().clusterReportKey(cluster)));
+        set.clusters().forEach(cluster -> all.add(NodeKeys.of(set).clusterReportKey(cluster)));
         List<?> texts = (List<?>) connection.call(all);
         Map<String, ClusterReport> reports = new HashMap<>();
         for (int i = 0; i < texts.size(); i++) {
@@ -208,7 +208,7 @@ public final class ClusterBoard {
                             Command.EVAL,
                             COMPARE_AND_SET_SCRIPT,
                             "1",
-                            set.keys().clusterReportKey(own))
+                            NodeKeys.of(set).clusterReportKey(own))
                     .add(texts.getFirst() instanceof byte[] read ? read : new byte[0])
                     .add(report.toText(now)));
             reports.remove(own);
@@ -220,11 +220,13 @@ public final class ClusterBoard {
     private static Map<String, StoredLockState> readLocks(
             NodeSet set, NodeConnection connection, List<String> locks, long now) {
         for (String lock : locks) {
-            connection.bufferCommand(
-                    command(Command.MGET, set.keys().entryKey(lock), set.keys().pausingClustersKey(lock)));
+            connection.bufferCommand(command(
+                    Command.MGET,
+                    NodeKeys.of(set).entryKey(lock),
+                    NodeKeys.of(set).pausingClustersKey(lock)));
             connection.bufferCommand(command(
                     Command.ZRANGE,
-                    set.keys().waitQueueKey(lock),
+                    NodeKeys.of(set).waitQueueKey(lock),
                     Long.toString(now),
                     "+inf",
                     "BYSCORE",

@@ -51,7 +51,8 @@ public final class EndedLeases {
                     CommandArguments command = new CommandArguments(Command.EVAL)
                             .add(ENDED_LEASES_SCRIPT)
                             .add(tokens.size());
-                    tokens.keySet().forEach(slot -> command.add(set.keys().entryKey(NodeKeys.slotName(lock, slot))));
+                    tokens.keySet()
+                            .forEach(slot -> command.add(NodeKeys.of(set).entryKey(NodeKeys.slotName(lock, slot))));
                     command.add('@' + holder).add(hasVanished ? 1 : 0);
                     tokens.values().forEach(token -> command.add(Scripts.formatToken(token)));
                     connection.call(command);

@@ -103,7 +103,8 @@ final class Handshake {
      */
     Optional<AdmissionMarker> validateAdmissionMarker(AdmissionMarker marker) {
         long longest = set.maxLease().toMillis();
-        if (!marker.nodeId().equals(set.nodeId(nodeIndex)) || !marker.runId().equals(runId)) {
+        if (!marker.nodeId().equals(NodeKeys.nodeId(set, nodeIndex))
+                || !marker.runId().equals(runId)) {
             noVoteReason = QUARANTINED_MESSAGE;
             return Optional.empty();
         }

@@ -159,7 +159,9 @@ public final class KeptKeys {
             this.node = node;
             this.connection = connection;
             List<?> records = (List<?>) connection.call(command(
-                    Command.MGET, set.keys().copyProgressKey(), set.keys().legacyCopyDoneKey()));
+                    Command.MGET,
+                    NodeKeys.of(set).copyProgressKey(),
+                    NodeKeys.of(set).legacyCopyDoneKey()));
             this.stored = CopyProgress.parse(text(records.get(0)), runId, nodes.size())
                     .orElseGet(() -> CopyProgress.before(
                             runId,
@@ -197,7 +199,7 @@ public final class KeptKeys {
         }
 
         private void save() {
-            connection.call(command(Command.SET, set.keys().copyProgressKey(), progress.format()));
+            connection.call(command(Command.SET, NodeKeys.of(set).copyProgressKey(), progress.format()));
         }
 
         private void copyFrom(int source) {
@@ -212,7 +214,7 @@ public final class KeptKeys {
 
         private CopyProgress copyBatches(int source, NodeConnection from) {
             String sourceRunId = Handshake.parseInfo(from.info()).getOrDefault("run_id", "");
-            String pattern = (set.external() ? set.keys() : new NodeKeys("*")).entryKey("*");
+            String pattern = (set.external() ? NodeKeys.of(set) : new NodeKeys("*")).entryKey("*");
             try {
                 do {
                     List<?> batch = (List<?>) from.call(new CommandArguments(Command.EVAL)
@@ -260,7 +262,7 @@ public final class KeptKeys {
         private boolean hasReadPermissions(NodeConnection source) {
             try {
                 source.call(command(Command.SCAN, "0", "MATCH", "holdfast:", "COUNT", "1"));
-                source.call(command(Command.PTTL, set.keys().copyProgressKey()));
+                source.call(command(Command.PTTL, NodeKeys.of(set).copyProgressKey()));
                 return true;
             } catch (JedisAccessControlException _) {
                 return false;

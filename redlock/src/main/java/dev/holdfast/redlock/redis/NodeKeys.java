@@ -15,6 +15,15 @@ final class NodeKeys {
         this.prefix = "holdfast:{" + uid + "}:";
     }
 
+    static NodeKeys of(NodeSet set) {
+        return new NodeKeys(set.uid());
+    }
+
+    /** The id that the admission marker of this node contains. */
+    static String nodeId(NodeSet set, int node) {
+        return set.uid() + "/" + node;
+    }
+
     /** The Redis glob pattern that matches all keys and channels of the set. */
     String allKeysGlob() {
         return prefix + '*';

@@ -1,7 +1,6 @@
 package dev.holdfast.redlock.redis;
 
 import dev.holdfast.redlock.Environment;
-import dev.holdfast.redlock.LockNode;
 import dev.holdfast.redlock.Redlock;
 import dev.holdfast.redlock.RedlockObserver;
 import dev.holdfast.redlock.SystemEnvironment;
@@ -11,7 +10,6 @@ import java.util.Optional;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.regex.Pattern;
-import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
@@ -169,40 +167,7 @@ public record NodeSet(
      * on the result.
      */
     public Redlock open(String holder, Environment environment, RedlockObserver observer) {
-        return open(Optional.empty(), holder, environment, observer);
-    }
-
-    /**
-     * Like {@link #open(String, Environment, RedlockObserver)}, with a resolver for the host names of the Redis nodes.
-     *
-     * @hidden
-     */
-    public Redlock open(
-            Optional<NodeResolver> resolver, String holder, Environment environment, RedlockObserver observer) {
-        List<LockNode> connected = connect(resolver, environment);
-        return clusters.isEmpty()
-                ? new Redlock(connected, holder, maxLease, environment, observer)
-                : Redlock.across(clusters, connected, holder, maxLease, environment, observer);
-    }
-
-    List<LockNode> connect(Environment environment) {
-        return connect(Optional.empty(), environment);
-    }
-
-    private List<LockNode> connect(Optional<NodeResolver> resolver, Environment environment) {
-        return IntStream.range(0, nodes.size())
-                .<LockNode>mapToObj(node -> external
-                        ? new RedisExternalNode(this, resolver, node, environment)
-                        : new RedisLockNode(this, resolver, node, environment))
-                .toList();
-    }
-
-    String nodeId(int node) {
-        return uid + "/" + node;
-    }
-
-    NodeKeys keys() {
-        return new NodeKeys(uid);
+        return RedisEngines.open(this, Optional.empty(), holder, environment, observer);
     }
 
     /**

@@ -43,7 +43,7 @@ final class PauseScript {
         this.set = set;
         this.connection = connection;
         this.lock = lock;
-        this.expectedAdmissionMarkerPrefix = set.nodeId(node) + ' ' + handshake.runId() + ' ';
+        this.expectedAdmissionMarkerPrefix = NodeKeys.nodeId(set, node) + ' ' + handshake.runId() + ' ';
     }
 
     /**
@@ -85,13 +85,13 @@ final class PauseScript {
         CommandArguments command = new CommandArguments(Command.EVAL)
                 .add(SCRIPT_SOURCE)
                 .add(3 + 2 * slots)
-                .add(set.keys().admissionMarkerKey())
-                .add(set.keys().maxTokenKey());
+                .add(NodeKeys.of(set).admissionMarkerKey())
+                .add(NodeKeys.of(set).maxTokenKey());
         for (int slot = 0; slot < slots; slot++) {
             String name = NodeKeys.slotName(lock, slot);
-            command.add(set.keys().entryKey(name)).add(set.keys().waitQueueKey(name));
+            command.add(NodeKeys.of(set).entryKey(name)).add(NodeKeys.of(set).waitQueueKey(name));
         }
-        command.add(set.keys().pausingClustersKey(lock))
+        command.add(NodeKeys.of(set).pausingClustersKey(lock))
                 .add(expectedAdmissionMarkerPrefix)
                 .add(successor);
         for (int slot = 0; slot < slots; slot++) {

@@ -182,7 +182,7 @@ final class RedisLockNode implements LockNode {
 
     @Override
     public Subscription subscribe(String lock, Runnable missed, Consumer<Reply.Observed> observer) {
-        String channelName = set.keys().entryKey(lock);
+        String channelName = NodeKeys.of(set).entryKey(lock);
         var added = new Subscriptions.Observer(missed, observer);
         serialExecutor.add(() -> {
             connectOnFirstUse();

@@ -74,7 +74,7 @@ public final class RestartTurn {
                                 Command.EVAL,
                                 script,
                                 "1",
-                                set.keys().restartLeaseKey(),
+                                NodeKeys.of(set).restartLeaseKey(),
                                 cluster,
                                 Long.toString(LENGTH.toMillis()))),
                         (_, _) -> 0L)

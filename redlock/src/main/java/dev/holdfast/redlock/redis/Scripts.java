@@ -73,8 +73,8 @@ final class Scripts {
 
     Scripts(NodeSet set, int node) {
         this.set = set;
-        this.nodeKeys = set.keys();
-        this.nodeId = set.nodeId(node).getBytes(UTF_8);
+        this.nodeKeys = NodeKeys.of(set);
+        this.nodeId = NodeKeys.nodeId(set, node).getBytes(UTF_8);
         this.admissionMarkerKey = nodeKeys.admissionMarkerKey().getBytes(UTF_8);
         this.maxTokenKey = nodeKeys.maxTokenKey().getBytes(UTF_8);
         this.quarantineNonceKey = nodeKeys.quarantineNonceKey().getBytes(UTF_8);

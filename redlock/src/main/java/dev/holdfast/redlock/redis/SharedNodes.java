@@ -158,7 +158,7 @@ public final class SharedNodes {
             Handshake handshake = new Handshake(set, node);
             List<?> answer = handshake.sendNodeRequest(
                     connection,
-                    NodeSetAdmin.buildRequestToAdmitNewNode(set, handshake.checkAndReadStatus(connection), floor));
+                    NodeSetCreator.buildRequestToAdmitNewNode(set, handshake.checkAndReadStatus(connection), floor));
             if (Replies.stringAt(answer, 0).equals("1")) {
                 admitted.add(uid);
             }
@@ -314,7 +314,7 @@ public final class SharedNodes {
      * seen here, so a lower count in the Secret reveals a restore.
      */
     public List<Outcome<Long>> raiseVersion(long version) {
-        String key = nodes.keys().operatorStateVersionKey();
+        String key = NodeKeys.of(nodes).operatorStateVersionKey();
         return callEachNode(nodes, resolver, (_, connection) -> {
             connection.call(NodeCalls.command(Command.ZADD, key, "GT", Long.toString(version), "greatest"));
             return ((Double) connection.call(NodeCalls.command(Command.ZSCORE, key, "greatest"))).longValue();

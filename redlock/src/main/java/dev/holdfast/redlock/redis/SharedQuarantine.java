@@ -2,6 +2,7 @@ package dev.holdfast.redlock.redis;
 
 import dev.holdfast.redlock.EarlyAdmission;
 import dev.holdfast.redlock.Environment;
+import dev.holdfast.redlock.InternalRedlock;
 import dev.holdfast.redlock.LockNode;
 import dev.holdfast.redlock.NodeStatus;
 import dev.holdfast.redlock.Redlock;
@@ -46,7 +47,7 @@ public final class SharedQuarantine implements AutoCloseable {
     private final SharedNodes sharedNodes;
     private final Environment environment = new SystemEnvironment();
     private final List<SharedConnection> nodeConnections;
-    private final Map<String, Redlock> enginesByUid = new HashMap<>();
+    private final Map<String, InternalRedlock> enginesByUid = new HashMap<>();
     private final IntConsumer wallClockTokenFallbackListener;
     /**
      * The sum of {@link NodeStatus#recoveredByClock} over the open engines when the listener was last notified. That
@@ -161,17 +162,18 @@ public final class SharedQuarantine implements AutoCloseable {
         return !isWatching;
     }
 
-    private Redlock startEngine(String uid, Optional<EarlyAdmission> early) {
+    private InternalRedlock startEngine(String uid, Optional<EarlyAdmission> early) {
         NodeSet set = sharedNodes.set(uid);
         if (set.external()) { // Probes of external nodes need their own connections.
-            return set.open(sharedNodes.resolver(), "operator", environment, RedlockObserver.NONE)
+            return RedisEngines.open(set, sharedNodes.resolver(), "operator", environment, RedlockObserver.NONE)
                     .start();
         }
         List<LockNode> members = nodeConnections.stream()
                 .<LockNode>map(sharedConnection ->
                         new SharedLockNode(sharedConnection, new Scripts(set, sharedConnection.nodeIndex)))
                 .toList();
-        Redlock engine = new Redlock(members, "operator", nodes.maxLease(), environment, RedlockObserver.NONE);
+        InternalRedlock engine =
+                new InternalRedlock(members, "operator", nodes.maxLease(), environment, RedlockObserver.NONE);
         early.ifPresent(engine::admitEarly);
         return engine.start();
     }

@@ -1,6 +1,6 @@
 package dev.holdfast.redlock.redis;
 
-import dev.holdfast.redlock.Redlock;
+import dev.holdfast.redlock.InternalRedlock;
 import dev.holdfast.redlock.Roster;
 import java.time.Duration;
 import java.util.Optional;
@@ -9,7 +9,7 @@ import redis.clients.jedis.Protocol.Command;
 
 /**
  * Notifies a pod through Redis that Kubernetes cannot reach it, so that it hands its locks over. It adds the lock's
- * name to a list in Redis, which the pod reads with {@link Redlock#unreachableMarksRoster}. No lease depends on that
+ * name to a list in Redis, which the pod reads with {@link InternalRedlock#unreachableMarksRoster}. No lease depends on that
  * list.
  *
  * @hidden
@@ -34,8 +34,8 @@ public final class UnreachableHolderNotifier {
                     connection.call(new CommandArguments(Command.EVAL)
                             .add(NOTIFY_UNREACHABLE_HOLDER_SCRIPT)
                             .add(2)
-                            .add(set.keys().waitQueueKey(roster))
-                            .add(set.keys().entryKey(roster))
+                            .add(NodeKeys.of(set).waitQueueKey(roster))
+                            .add(NodeKeys.of(set).entryKey(roster))
                             .add(lock)
                             .add(ttl.toMillis()));
                     return true;

@@ -7,8 +7,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
 import static org.junit.jupiter.api.Named.named;
 
+import dev.holdfast.redlock.InternalRedlock;
 import dev.holdfast.redlock.Lock;
-import dev.holdfast.redlock.Redlock;
 import dev.holdfast.redlock.Standing;
 import dev.holdfast.redlock.VirtualNodes;
 import dev.holdfast.redlock.VirtualProcess;
@@ -37,17 +37,17 @@ class ActiveTermTest {
     private static final Lock LOCK = lock(Optional.empty());
 
     private final VirtualNodes nodes = new VirtualNodes(1);
-    private final Election leader = start("pod-a");
-    private final Election standby = start("pod-b");
+    private final InternalElection leader = start("pod-a");
+    private final InternalElection standby = start("pod-b");
     private final ActiveTerm term = leader.term().orElseThrow();
 
     private static Lock lock(Optional<Duration> maxHold) {
         return new Lock("payments", LEASE, LOCK_DELAY, maxHold, true);
     }
 
-    private Election start(String pod) {
+    private InternalElection start(String pod) {
         VirtualProcess process = new VirtualProcess(nodes);
-        Election election = new VirtualElection(
+        InternalElection election = new VirtualElection(
                         nodes.client(pod, LONGEST_LEASE, process), LOCK, process, ElectionFault.NONE)
                 .election;
         election.start();
@@ -253,7 +253,7 @@ class ActiveTermTest {
 
     @ParameterizedTest
     @MethodSource("limits")
-    void handOverKeepsItsLimitWithASilentWorker(Consumer<Election> limit) {
+    void handOverKeepsItsLimitWithASilentWorker(Consumer<InternalElection> limit) {
         keptTerm(ofSeconds(60), Optional.empty());
         limit.accept(leader);
         nodes.advance(Term.DEFAULT_MAX_GRANTED_VALIDITY.plus(STEP));
@@ -289,15 +289,15 @@ class ActiveTermTest {
         assertAbout(untilStandbyLeads(), validFor);
     }
 
-    static List<Named<Consumer<Election>>> limits() {
+    static List<Named<Consumer<InternalElection>>> limits() {
         return List.of(
                 named("appHealth", election -> election.allow(Condition.HEALTHY, false)),
-                named("end of the pod", Election::stop));
+                named("end of the pod", InternalElection::stop));
     }
 
     @ParameterizedTest
     @MethodSource("limits")
-    void handOverKeepsItsLimit(Consumer<Election> limit) {
+    void handOverKeepsItsLimit(Consumer<InternalElection> limit) {
         Duration validFor = beginHandOver();
         limit.accept(leader);
 
@@ -418,7 +418,7 @@ class ActiveTermTest {
     }
 
     private Shards shards(VirtualProcess process) {
-        Redlock redlock = nodes.client("pod-c", LEASE, process);
+        InternalRedlock redlock = nodes.client("pod-c", LEASE, process);
         Shards shards = new Shards(
                 redlock,
                 Lock.named("orders", LEASE),

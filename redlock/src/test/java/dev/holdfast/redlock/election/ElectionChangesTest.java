@@ -3,8 +3,8 @@ package dev.holdfast.redlock.election;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import dev.holdfast.redlock.InternalRedlock;
 import dev.holdfast.redlock.Lock;
-import dev.holdfast.redlock.Redlock;
 import dev.holdfast.redlock.redis.RedisCluster;
 import java.time.Duration;
 import java.util.Optional;
@@ -44,7 +44,7 @@ class ElectionChangesTest {
     void restartedPodDoesNotNameItselfAsTheHolderBeforeItLeads() throws Exception {
         try (RedisCluster cluster = new RedisCluster(3, LEASE);
                 Election restarted = election(cluster, "pod-a")) {
-            Redlock crashed = cluster.client("pod-a");
+            InternalRedlock crashed = cluster.client("pod-a");
             crashed.acquire(Lock.named("payments", LEASE), Duration.ZERO);
             crashed.close();
             restarted.start();

@@ -5,8 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import dev.holdfast.redlock.Acquisition;
+import dev.holdfast.redlock.InternalRedlock;
 import dev.holdfast.redlock.Lock;
-import dev.holdfast.redlock.Redlock;
 import dev.holdfast.redlock.RedlockObserver;
 import dev.holdfast.redlock.election.Election.Condition;
 import dev.holdfast.redlock.election.ElectionEvent.Reason;
@@ -77,7 +77,7 @@ class ElectionEventsTest {
                 LockSupport.parkNanos(i * 20_000L);
                 election.allow(Condition.HEALTHY, false);
             }
-            Redlock other = cluster.client("pod-b");
+            InternalRedlock other = cluster.client("pod-b");
             Acquisition acquisition = acquireAsync(other, Lock.named("payments", LEASE), LEASE.dividedBy(2))
                     .get(20, TimeUnit.SECONDS);
             // The wait is shorter than the lease, so no lease had to expire.
@@ -92,7 +92,7 @@ class ElectionEventsTest {
         List<ElectionEvent> events = new CopyOnWriteArrayList<>();
         AtomicBoolean paused = new AtomicBoolean();
         try (RedisCluster cluster = new RedisCluster(3, LEASE)) {
-            Redlock redlock = cluster.client("pod-a", new RedlockObserver() {
+            InternalRedlock redlock = cluster.client("pod-a", new RedlockObserver() {
                 @Override
                 public void contended(String lock, Acquisition result, long took) {
                     if (result instanceof Acquisition.Acquired(var lease) && paused.compareAndSet(false, true)) {
@@ -144,7 +144,7 @@ class ElectionEventsTest {
                     throw new IllegalStateException("thrown by the observer");
                 }
             });
-            Redlock other = cluster.client("pod-b");
+            InternalRedlock other = cluster.client("pod-b");
             election.start();
             await().atMost(PATIENCE).until(() -> election.leadership() instanceof Leadership.Leading);
             long askedAt = System.nanoTime();

@@ -3,9 +3,9 @@ package dev.holdfast.redlock.election;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import dev.holdfast.redlock.InternalRedlock;
 import dev.holdfast.redlock.Lease.Departure;
 import dev.holdfast.redlock.Lock;
-import dev.holdfast.redlock.Redlock;
 import dev.holdfast.redlock.RedlockObserver;
 import dev.holdfast.redlock.SavedLeases;
 import dev.holdfast.redlock.SystemEnvironment;
@@ -13,6 +13,7 @@ import dev.holdfast.redlock.Tick;
 import dev.holdfast.redlock.election.ElectionEvent.Reason;
 import dev.holdfast.redlock.election.Leadership.Leading;
 import dev.holdfast.redlock.redis.RedisCluster;
+import dev.holdfast.redlock.redis.RedisEngines;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
@@ -56,14 +57,14 @@ class RestartTest {
     /** One process of the leader's pod. */
     private final class Sidecar {
         final SavedLeases saved = SavedLeases.open(directory).orElseThrow();
-        final Redlock redlock = cluster.set()
-                .open("pod-a", new SystemEnvironment(), RedlockObserver.NONE)
+        final InternalRedlock redlock = RedisEngines.open(
+                        cluster.set(), Optional.empty(), "pod-a", new SystemEnvironment(), RedlockObserver.NONE)
                 .keepIn(saved, cluster.set().uid());
         final List<ElectionEvent> events = new CopyOnWriteArrayList<>();
-        final Election election;
+        final InternalElection election;
 
         Sidecar(Lock lock) {
-            election = new Election(redlock, lock);
+            election = new InternalElection(redlock, lock);
             election.observe(events::add);
             sidecars.add(this);
         }
@@ -102,7 +103,7 @@ class RestartTest {
         await().atMost(PATIENCE).until(() -> first.election.promisedFor().isZero());
         first.die();
 
-        Election next = new Sidecar(LOCK).election;
+        InternalElection next = new Sidecar(LOCK).election;
         next.resume().join();
 
         assertThat(next.term().map(ActiveTerm::hasGrantedValidity)).contains(hasAsked);
@@ -145,7 +146,7 @@ class RestartTest {
         await().until(() -> first.leading().handingOver());
         first.die();
         CompletableFuture<Long> nextBegan = new CompletableFuture<>();
-        try (Election follower = new Election(cluster.client("pod-b"), LOCK)) {
+        try (InternalElection follower = new InternalElection(cluster.client("pod-b"), LOCK)) {
             follower.observe(event -> {
                 if (event instanceof ElectionEvent.Acquired) {
                     nextBegan.complete(System.nanoTime());

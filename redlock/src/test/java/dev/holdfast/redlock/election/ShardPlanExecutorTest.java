@@ -2,8 +2,8 @@ package dev.holdfast.redlock.election;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.holdfast.redlock.InternalRedlock;
 import dev.holdfast.redlock.Lock;
-import dev.holdfast.redlock.Redlock;
 import dev.holdfast.redlock.VirtualNodes;
 import dev.holdfast.redlock.VirtualProcess;
 import dev.holdfast.redlock.election.RosterEntry.MemberState;
@@ -38,7 +38,7 @@ class ShardPlanExecutorTest {
     void formerStandbyKeepsWaitingOnlyForTheShardsThatLevellingWillGiveIt() {
         VirtualNodes nodes = new VirtualNodes(1);
         VirtualProcess process = new VirtualProcess(nodes);
-        Redlock redlock = nodes.client("d", LEASE, process);
+        InternalRedlock redlock = nodes.client("d", LEASE, process);
         ShardPlanExecutor moves = new ShardPlanExecutor(IntStream.range(0, SHARDS)
                 .mapToObj(Lock.named("orders", LEASE)::shard)
                 .map(shard -> new VirtualElection(redlock, shard, process, ElectionFault.NONE).election)

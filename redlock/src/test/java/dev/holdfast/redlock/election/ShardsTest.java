@@ -140,10 +140,10 @@ class ShardsTest {
 
         await().atMost(PATIENCE)
                 .untilAsserted(() -> assertThat(a.elections())
-                        .map(Election::leadership)
+                        .map(InternalElection::leadership)
                         .allMatch(Leadership.Leading.class::isInstance));
         assertThat(a.elections())
-                .map(Election::leadership)
+                .map(InternalElection::leadership)
                 .noneMatch(now -> now instanceof Leadership.Leading leading
                         && leading.validFor().compareTo(shorter) > 0);
     }
@@ -167,7 +167,7 @@ class ShardsTest {
         AtomicBoolean mayBegin = new AtomicBoolean();
         AtomicInteger tries = new AtomicInteger();
         List<ElectionEvent> events = new CopyOnWriteArrayList<>();
-        try (Election election = new Election(cluster.client("a"), LOCK)) {
+        try (InternalElection election = new InternalElection(cluster.client("a"), LOCK)) {
             election.setTermStartGuard(_ -> tries.incrementAndGet() > 0 && mayBegin.get());
             election.observe(events::add);
             election.start();

@@ -56,8 +56,8 @@ class ClusterBoardTest {
         try (ClusterServers these = new ClusterServers(executable, 4)) {
             NodeSet fra = these.set("fra", "dub");
             NodeSet dub = these.setOn(List.of(0, 1, 3), "dub", "fra");
-            these.server(0).command("SET " + dub.keys().clusterReportKey("dub") + " \"no \\xff report\"");
-            these.server(1).command("LPUSH " + dub.keys().clusterReportKey("dub") + " list");
+            these.server(0).command("SET " + NodeKeys.of(dub).clusterReportKey("dub") + " \"no \\xff report\"");
+            these.server(1).command("LPUSH " + NodeKeys.of(dub).clusterReportKey("dub") + " list");
             ClusterBoard other = new ClusterBoard("other");
             other.exchange(dub, Map.of(), Set.of(), "");
             assertThat(other.exchange(dub, Map.of("payments", "note"), Set.of(), "")

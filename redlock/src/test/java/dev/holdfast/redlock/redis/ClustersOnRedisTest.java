@@ -16,6 +16,7 @@ import dev.holdfast.redlock.Redlock;
 import dev.holdfast.redlock.Standing;
 import dev.holdfast.redlock.SystemEnvironment;
 import dev.holdfast.redlock.election.Election;
+import dev.holdfast.redlock.election.InternalElection;
 import dev.holdfast.redlock.redis.LockBar.Survey;
 import java.io.IOException;
 import java.time.Duration;
@@ -69,7 +70,7 @@ class ClustersOnRedisTest {
     private void awaitPlace(String name) {
         String count =
                 "EVAL \"return string.find(table.concat(redis.call('ZRANGE',KEYS[1],0,-1)),ARGV[1],1,true) and 1 or 0\" 1 "
-                        + fra.keys().waitQueueKey("payments") + " " + name;
+                        + NodeKeys.of(fra).waitQueueKey("payments") + " " + name;
         for (int node = 0; node < 3; node++) {
             RedisProcess server = servers.server(node);
             await().atMost(AWAIT_TIMEOUT).until(() -> server.command(count).equals(":1"));
@@ -158,18 +159,19 @@ class ClustersOnRedisTest {
         NodeSetAdmin.create(fra);
         assertThat(census().lease()).isEmpty();
         Lease held = lease(servers.client(fra, "payments-0").acquire(LOCK, AWAIT_TIMEOUT));
-        try (Election works = new Election(servers.client(dub, "payments-0"), LOCK);
-                Election fails = new Election(servers.client(dub, "failing"), LOCK);
-                Election watches = new Election(servers.client(dub, "watcher"), LOCK)) {
+        try (InternalElection works = new InternalElection(servers.client(dub, "payments-0"), LOCK);
+                InternalElection fails = new InternalElection(servers.client(dub, "failing"), LOCK);
+                InternalElection watches = new InternalElection(servers.client(dub, "watcher"), LOCK)) {
             fails.stand(Standing.FAILING);
             watches.allow(Election.Condition.HEALTHY, false);
-            List.of(works, fails, watches).forEach(Election::start);
-            String places = "ZCARD " + fra.keys().waitQueueKey("payments");
+            List.of(works, fails, watches).forEach(InternalElection::start);
+            String places = "ZCARD " + NodeKeys.of(fra).waitQueueKey("payments");
             await().atMost(AWAIT_TIMEOUT)
                     .until(() -> servers.server(0).command(places).equals(":3"));
             awaitPlace("@payments-0.dub");
             servers.server(0)
-                    .command("ZADD " + fra.keys().waitQueueKey("payments") + " 1 1000000000000000.p.1@expired.dub");
+                    .command("ZADD " + NodeKeys.of(fra).waitQueueKey("payments")
+                            + " 1 1000000000000000.p.1@expired.dub");
 
             LockCensus census = census();
 

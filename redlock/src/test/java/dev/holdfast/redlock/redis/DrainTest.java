@@ -6,10 +6,10 @@ import static dev.holdfast.redlock.redis.RedlockOnRedisTest.get;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.redlock.Acquisition;
+import dev.holdfast.redlock.InternalObserver;
 import dev.holdfast.redlock.Lease;
 import dev.holdfast.redlock.Lock;
 import dev.holdfast.redlock.Redlock;
-import dev.holdfast.redlock.RedlockObserver;
 import dev.holdfast.redlock.Reply;
 import dev.holdfast.redlock.Request;
 import java.time.Duration;
@@ -69,7 +69,7 @@ class DrainTest {
     @Test
     void silentNodeDelaysTheDrainByOneTimeout() throws Exception {
         AtomicInteger timeouts = new AtomicInteger();
-        Redlock redlock = cluster.client("pod", new RedlockObserver() {
+        Redlock redlock = cluster.client("pod", new InternalObserver() {
             @Override
             public void answered(int node, Request request, Reply reply, long took) {
                 if (request instanceof Request.Release && reply instanceof Reply.Unreachable) {

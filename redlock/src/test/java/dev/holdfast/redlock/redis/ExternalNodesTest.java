@@ -70,8 +70,8 @@ class ExternalNodesTest {
 
     private static void awaitMistake(NodeSet set, int node, FailureCause cause, String beginning) {
         await().atMost(AWAIT_TIMEOUT).untilAsserted(() -> {
-            NodeSetAdmin.NodeInspection found =
-                    NodeSetAdmin.inspect(set, Optional.empty()).get(node);
+            NodeInspector.NodeInspection found =
+                    NodeInspector.inspect(set, Optional.empty()).get(node);
             assertThat(found.status().reason()).startsWith(beginning);
             assertThat(found.status().state()).isNotEqualTo(State.VOTING);
             assertThat(found.cause()).hasValue(cause);
@@ -209,7 +209,7 @@ class ExternalNodesTest {
 
     private static boolean isInUse(ExternalServers servers, int node) throws IOException {
         return servers.server(0)
-                .command("EXISTS " + servers.set().keys().allKeysGlob().replace("*", "used:" + node))
+                .command("EXISTS " + NodeKeys.of(servers.set()).allKeysGlob().replace("*", "used:" + node))
                 .equals(":1");
     }
 
@@ -260,11 +260,12 @@ class ExternalNodesTest {
             replicate(replica, master);
             awaitMistake(servers.set(), 0, FailureCause.REPLICATION, "it has replicas");
             replica.command("REPLICAOF NO ONE");
-            replica.command("DEL " + servers.set().keys().entryKey("payments")); // A write that the replica missed.
+            replica.command(
+                    "DEL " + NodeKeys.of(servers.set()).entryKey("payments")); // A write that the replica missed.
             replicate(master, replica);
             master.command("REPLICAOF NO ONE");
 
-            assertThat(master.command("EXISTS " + servers.set().keys().admissionMarkerKey()))
+            assertThat(master.command("EXISTS " + NodeKeys.of(servers.set()).admissionMarkerKey()))
                     .isEqualTo(":1");
             Redlock next = servers.client("b");
             assertThat(next.acquire(lock, Duration.ZERO)).isInstanceOf(Acquisition.NoQuorum.class);

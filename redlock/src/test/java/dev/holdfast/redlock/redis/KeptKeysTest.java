@@ -67,7 +67,7 @@ class KeptKeysTest {
             finish(ALL_VOTE);
             assertThat(keptOn(node)).isEqualTo(KEYS);
         }
-        assertThat((Long) call(0, "PTTL", cluster.set().keys().entryKey("jobs/order-1")))
+        assertThat((Long) call(0, "PTTL", NodeKeys.of(cluster.set()).entryKey("jobs/order-1")))
                 .isBetween(3_000_000L, 3_600_000L);
     }
 
@@ -202,7 +202,7 @@ class KeptKeysTest {
     void aCopyOfTheLastReleaseCountsUntilTheNodeRestarts() throws Exception {
         start();
         for (int node = 0; node < 3; node++) {
-            call(node, "DEL", cluster.set().keys().copyProgressKey());
+            call(node, "DEL", NodeKeys.of(cluster.set()).copyProgressKey());
             String runId = node == 0 ? "0".repeat(40) : runIdOf(node);
             call(node, "SET", "holdfast:{" + cluster.set().uid() + "}:copied", runId + " [VOTING, VOTING, VOTING]");
         }
@@ -222,7 +222,7 @@ class KeptKeysTest {
     void aDamagedRecordStartsTheCopyOver(String record) throws Exception {
         start();
         cluster.server(0).restart();
-        call(0, "SET", cluster.set().keys().copyProgressKey(), record.replace("%s", runIdOf(0)));
+        call(0, "SET", NodeKeys.of(cluster.set()).copyProgressKey(), record.replace("%s", runIdOf(0)));
 
         finish(ALL_VOTE);
 

@@ -8,9 +8,10 @@ import static org.awaitility.Awaitility.await;
 import dev.holdfast.kit.CommandLine;
 import dev.holdfast.redlock.Acquisition;
 import dev.holdfast.redlock.Contender;
+import dev.holdfast.redlock.InternalLease;
+import dev.holdfast.redlock.InternalRedlock;
 import dev.holdfast.redlock.Lease;
 import dev.holdfast.redlock.Lock;
-import dev.holdfast.redlock.Redlock;
 import dev.holdfast.redlock.RedlockObserver;
 import dev.holdfast.redlock.SavedLeases;
 import dev.holdfast.redlock.SystemEnvironment;
@@ -21,6 +22,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
@@ -37,9 +39,9 @@ class KilledHolderTest {
     private static final Duration LEASE = Duration.ofSeconds(30);
     private static final Lock LOCK = Lock.named("payments", LEASE);
 
-    private static Redlock open(String uid, List<Endpoint> nodes, SavedLeases saved) {
-        return NodeSet.managed("test", uid, nodes, LEASE, false, Security.none())
-                .open("a", new SystemEnvironment(), RedlockObserver.NONE)
+    private static InternalRedlock open(String uid, List<Endpoint> nodes, SavedLeases saved) {
+        NodeSet set = NodeSet.managed("test", uid, nodes, LEASE, false, Security.none());
+        return RedisEngines.open(set, Optional.empty(), "a", new SystemEnvironment(), RedlockObserver.NONE)
                 .keepIn(saved, uid);
     }
 
@@ -49,10 +51,10 @@ class KilledHolderTest {
 
         public static void main(String[] args) throws Exception {
             List<Endpoint> nodes = Stream.of(args).skip(2).map(Endpoint::parse).toList();
-            Redlock redlock = open(
+            InternalRedlock redlock = open(
                             args[1], nodes, SavedLeases.open(Path.of(args[0])).orElseThrow())
                     .start();
-            Lease lease = acquired(acquireAsync(redlock, LOCK, Contender.FOREVER));
+            InternalLease lease = (InternalLease) acquired(acquireAsync(redlock, LOCK, Contender.FOREVER));
             lease.save("note");
             System.out.println(lease.fencingToken());
             System.exit(System.in.read()); // It ends with the test's process.
@@ -89,16 +91,16 @@ class KilledHolderTest {
             CompletableFuture<Acquisition> other = acquireAsync(cluster.client("b"), LOCK, Contender.FOREVER);
 
             try (SavedLeases saved = SavedLeases.open(directory).orElseThrow();
-                    Redlock reordered = open(set.uid(), set.nodes().reversed(), saved);
-                    Redlock fewer = open(set.uid(), set.nodes().subList(0, 1), saved);
-                    Redlock renamed = open("another", set.nodes(), saved);
-                    Redlock same = open(set.uid(), set.nodes(), saved).start()) {
+                    InternalRedlock reordered = open(set.uid(), set.nodes().reversed(), saved);
+                    InternalRedlock fewer = open(set.uid(), set.nodes().subList(0, 1), saved);
+                    InternalRedlock renamed = open("another", set.nodes(), saved);
+                    InternalRedlock same = open(set.uid(), set.nodes(), saved).start()) {
                 assertThat(List.of(reordered, fewer, renamed))
                         .allMatch(engine -> engine.saved().isEmpty());
                 assertThat(same.saved()).containsExactly(new SavedLeases.Entry("payments", 0, LEASE, "note"));
                 CompletableFuture<Acquisition> result = new CompletableFuture<>();
                 same.resume(LOCK, 0, result::complete).start();
-                Lease lease = acquired(result);
+                InternalLease lease = (InternalLease) acquired(result);
 
                 assertThat(lease.fencingToken()).isEqualTo(token);
                 await().until(() -> lease.renew(LEASE).get() instanceof Lease.Renewal.Renewed);

@@ -4,12 +4,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import dev.holdfast.redlock.Acquisition;
+import dev.holdfast.redlock.InternalLease;
 import dev.holdfast.redlock.Lease;
 import dev.holdfast.redlock.Lock;
 import dev.holdfast.redlock.NodeStatus;
 import dev.holdfast.redlock.Redlock;
 import dev.holdfast.redlock.SystemEnvironment;
-import dev.holdfast.redlock.election.Election;
+import dev.holdfast.redlock.election.InternalElection;
 import dev.holdfast.redlock.election.Leadership;
 import dev.holdfast.redlock.redis.LockBar.Remaining;
 import dev.holdfast.redlock.redis.LockBar.Survey;
@@ -36,19 +37,19 @@ class LockBarTest {
                 .until(() -> bar.advance(set, _ -> mayDisplace, Duration.ofMillis(200)), wanted);
     }
 
-    private static Lease acquire(Redlock client) throws InterruptedException {
-        return ((Acquisition.Acquired) client.acquire(LOCK, PATIENCE)).lease();
+    private static InternalLease acquire(Redlock client) throws InterruptedException {
+        return (InternalLease) ((Acquisition.Acquired) client.acquire(LOCK, PATIENCE)).lease();
     }
 
-    private static boolean leads(Election election) {
+    private static boolean leads(InternalElection election) {
         return election.leadership() instanceof Leadership.Leading;
     }
 
     @Test
     void holderHandsOverToTheBarAndNoWaiterLeadsUntilItIsLifted() throws Exception {
         try (RedisCluster cluster = new RedisCluster(3, LEASE);
-                Election waiter = new Election(cluster.client("b"), LOCK)) {
-            Lease lease = acquire(cluster.client("a"));
+                InternalElection waiter = new InternalElection(cluster.client("b"), LOCK)) {
+            InternalLease lease = acquire(cluster.client("a"));
             waiter.start();
             assertThat(advanceUntil(cluster.set(), false, _ -> true).leases())
                     .containsExactly(new Remaining(0, "a", lease.fencingToken(), false));
@@ -67,7 +68,7 @@ class LockBarTest {
             assertThat(((Leadership.Leading) waiter.leadership()).fencingToken())
                     .isGreaterThan(lease.fencingToken());
             assertThat(cluster.server(0)
-                            .command("EXISTS " + cluster.set().keys().entryKey("payments#49")))
+                            .command("EXISTS " + NodeKeys.of(cluster.set()).entryKey("payments#49")))
                     .contains(":0");
         }
     }
@@ -76,7 +77,7 @@ class LockBarTest {
     void displacedHolderKeepsItsPromiseAndTheBarOutlastsTheLossOfAMajority() throws Exception {
         try (RedisCluster cluster = new RedisCluster(3, LEASE)) {
             Redlock client = cluster.client("a");
-            Lease lease = acquire(client);
+            InternalLease lease = acquire(client);
 
             advanceUntil(cluster.set(), true, Survey::isBarred);
             assertThat(lease.isHeld()).isFalse();
@@ -116,7 +117,7 @@ class LockBarTest {
     @Test
     void suspendedElectionKeepsItsTermButDoesNotCampaign() throws Exception {
         try (RedisCluster cluster = new RedisCluster(3, LEASE);
-                Election election = new Election(cluster.client("a"), LOCK)) {
+                InternalElection election = new InternalElection(cluster.client("a"), LOCK)) {
             election.start();
             await().atMost(PATIENCE).until(() -> leads(election));
             election.suspend(true);

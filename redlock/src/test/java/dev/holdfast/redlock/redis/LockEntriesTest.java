@@ -80,7 +80,7 @@ class LockEntriesTest {
                 String[] words = cells[node].split(" ", -1);
                 String entry = "%016d %s 7 3000 0 %s".formatted(Long.parseLong(words[0]), words[1], words[2]);
                 assertThat(shared.server(node)
-                                .command("SET " + shared.set().keys().entryKey(lock) + " \"" + entry + '"'))
+                                .command("SET " + NodeKeys.of(shared.set()).entryKey(lock) + " \"" + entry + '"'))
                         .isEqualTo("+OK");
             }
         }
@@ -112,7 +112,8 @@ class LockEntriesTest {
 
             // Like a server that has restarted with old data, and one that is down.
             cluster.server(0)
-                    .command("SET " + set.keys().admissionMarkerKey() + " \"" + set.nodeId(0) + " 0123 g 1 3000 0\"");
+                    .command("SET " + NodeKeys.of(set).admissionMarkerKey() + " \"" + NodeKeys.nodeId(set, 0)
+                            + " 0123 g 1 3000 0\"");
             cluster.server(1).kill();
 
             LockEntries later = read(set, "pay", 2);

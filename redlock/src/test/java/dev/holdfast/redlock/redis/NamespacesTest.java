@@ -13,11 +13,11 @@ import static org.awaitility.Awaitility.await;
 
 import dev.holdfast.redlock.Acquisition;
 import dev.holdfast.redlock.Acquisition.NoQuorum;
+import dev.holdfast.redlock.InternalRedlock;
 import dev.holdfast.redlock.Lease;
 import dev.holdfast.redlock.Lock;
 import dev.holdfast.redlock.NodeStatus;
 import dev.holdfast.redlock.NodeStatus.State;
-import dev.holdfast.redlock.Redlock;
 import dev.holdfast.redlock.redis.Scripts.Script;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -111,7 +111,7 @@ class NamespacesTest {
                 NodeConnection thief = redis.connect("ns:thief", "thief");
                 NodeConnection operator = redis.connect("operator", "operator-secret")) {
             redis.admin().admit(Set.of("victim", "thief"));
-            try (Redlock victim = redis.set("victim").open("pod")) {
+            try (InternalRedlock victim = (InternalRedlock) redis.set("victim").open("pod")) {
                 Lease lease = acquired(acquireAsync(victim, LOCK, PATIENCE));
                 long before = lease.fencingToken();
 
@@ -171,7 +171,7 @@ class NamespacesTest {
                 NodeConnection operator = redis.connect("operator", "operator-secret")) {
             call(operator, "CONFIG", "SET", "maxmemory", "12mb");
             redis.admin().admit(Set.of("a", "b"));
-            try (Redlock holder = redis.set("a").open("holder")) {
+            try (InternalRedlock holder = (InternalRedlock) redis.set("a").open("holder")) {
                 Lease lease = acquired(acquireAsync(holder, LOCK, PATIENCE));
                 Lease released = acquired(acquireAsync(holder, Lock.named("report", SharedRedis.LEASE), PATIENCE));
                 fill(b, operator);
@@ -186,7 +186,7 @@ class NamespacesTest {
                 call(operator, "CONFIG", "SET", "maxmemory", "8mb");
                 long keys = (Long) call(operator, "DBSIZE");
 
-                try (Redlock other = redis.set("a").open("other")) {
+                try (InternalRedlock other = (InternalRedlock) redis.set("a").open("other")) {
                     await().until(() -> other.nodeStatus().getFirst().state() == State.VOTING);
                     for (int i = 0; i < 5; i++) {
                         assertThat(get(acquireAsync(other, Lock.named("new-" + i, SharedRedis.LEASE), Duration.ZERO)))

@@ -132,7 +132,7 @@ class NodeFaultsTest {
         }
         // The renewal wrote the lease to this node. So later tokens are larger even if the other two nodes lose their
         // memory.
-        String key = cluster.set().keys().entryKey("payments");
+        String key = NodeKeys.of(cluster.set()).entryKey("payments");
         String entry = cluster.server(0).command("EVAL \"return {ok=redis.call('GET',KEYS[1])}\" 1 " + key);
         assertThat(cluster.server(0).heldBy("a")).containsExactly(key);
         assertThat(Long.parseLong(entry.substring(1, entry.indexOf(' ')))).isGreaterThanOrEqualTo(lease.fencingToken());

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.holdfast.redlock.FailureCause;
-import dev.holdfast.redlock.Redlock;
+import dev.holdfast.redlock.InternalRedlock;
 import dev.holdfast.redlock.RedlockObserver;
 import dev.holdfast.redlock.SystemEnvironment;
 import dev.holdfast.redlock.redis.NodeResolver.NoResponseException;
@@ -139,7 +139,8 @@ class NodeResolverTest {
         NodeSet set =
                 NodeSet.managed("set", "uid", List.of(NODE), Duration.ofSeconds(1), false, NodeSet.Security.none());
 
-        try (Redlock redlock = set.open(Optional.of(frozen), "pod", new SystemEnvironment(), RedlockObserver.NONE)
+        try (InternalRedlock redlock = RedisEngines.open(
+                        set, Optional.of(frozen), "pod", new SystemEnvironment(), RedlockObserver.NONE)
                 .start()) {
             Awaitility.await()
                     .untilAsserted(

@@ -63,7 +63,7 @@ class NotificationsTest {
         try (Redlock waiter = set.open("b")) {
             CompletableFuture<Acquisition> waiting = acquireAsync(waiter, lock, PATIENCE.multipliedBy(2));
             // The answer is an array of the channels that have subscribers.
-            String subscribed = "PUBSUB CHANNELS " + set.keys().entryKey("payments");
+            String subscribed = "PUBSUB CHANNELS " + NodeKeys.of(set).entryKey("payments");
             await().atMost(PATIENCE)
                     .until(() -> cluster.server(0).command(subscribed).equals("*1"));
             proxy.blackholeOpenConnections();
@@ -109,8 +109,8 @@ class NotificationsTest {
             // The server executes these commands in this order: a message, the end of one subscription, the next
             // subscription.
             server.freeze();
-            String message =
-                    "PUBLISH " + cluster.set().keys().entryKey("a") + " '0000000000000007 b@pod 1 2000 0 b@pod'\r\n";
+            String message = "PUBLISH " + NodeKeys.of(cluster.set()).entryKey("a")
+                    + " '0000000000000007 b@pod 1 2000 0 b@pod'\r\n";
             publisher.getOutputStream().write(message.getBytes(US_ASCII));
             earlier.cancel();
             node.subscribe("a", polls::incrementAndGet, changes::add);
@@ -133,10 +133,10 @@ class NotificationsTest {
             node.flush();
             await().atMost(PATIENCE).until(() -> pollRequests.get() == 1);
 
-            cluster.server(0).command("PUBLISH " + set.keys().entryKey("a") + " " + message);
+            cluster.server(0).command("PUBLISH " + NodeKeys.of(set).entryKey("a") + " " + message);
             await().atMost(PATIENCE).until(() -> pollRequests.get() == 2);
             cluster.server(0)
-                    .command("PUBLISH " + set.keys().entryKey("a") + " '0000000000000007 b@pod 1 2000 0 b@pod'");
+                    .command("PUBLISH " + NodeKeys.of(set).entryKey("a") + " '0000000000000007 b@pod 1 2000 0 b@pod'");
 
             assertThat(changes.poll(PATIENCE.toSeconds(), TimeUnit.SECONDS))
                     .isEqualTo(new Reply.Observed(new LockRecord("b@pod", 1, 2000), 7, 0));

@@ -71,7 +71,7 @@ class RedisLockNodeTest extends LockNodeContract {
         if (usesFunctions) {
             NodeSetAdmin.loadFunctions(nodeSet);
         }
-        node = nodeSet.connect(patient()).getFirst();
+        node = RedisEngines.connect(nodeSet, Optional.empty(), patient()).getFirst();
     }
 
     /**

@@ -8,6 +8,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.holdfast.redlock.Acquisition;
 import dev.holdfast.redlock.Acquisition.NodeFault;
 import dev.holdfast.redlock.Environment;
+import dev.holdfast.redlock.InternalRedlock;
 import dev.holdfast.redlock.Lock;
 import dev.holdfast.redlock.LockNode;
 import dev.holdfast.redlock.NodeStatus;
@@ -19,6 +20,7 @@ import dev.holdfast.redlock.SystemEnvironment;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.function.Consumer;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -50,13 +52,13 @@ class RefusalReasonTest {
     /** A client that receives the reply of node 2 last. */
     private Redlock client() {
         Environment environment = new SystemEnvironment();
-        List<LockNode> nodes = cluster.set().connect(environment);
+        List<LockNode> nodes = RedisEngines.connect(cluster.set(), Optional.empty(), environment);
         Order order = new Order();
         nodes = List.of(
                 new Ordered(nodes.get(0), order, false),
                 new Ordered(nodes.get(1), order, false),
                 new Ordered(nodes.get(2), order, true));
-        return new Redlock(nodes, "client", LONGEST, environment, RedlockObserver.NONE).start();
+        return new InternalRedlock(nodes, "client", LONGEST, environment, RedlockObserver.NONE).start();
     }
 
     private static void awaitState(Redlock client, int slot, NodeStatus.State wanted) throws InterruptedException {

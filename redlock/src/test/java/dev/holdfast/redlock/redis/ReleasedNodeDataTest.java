@@ -7,10 +7,11 @@ import dev.holdfast.kit.CommandLine;
 import dev.holdfast.redlock.Acquisition;
 import dev.holdfast.redlock.Acquisition.Holder;
 import dev.holdfast.redlock.Contender;
+import dev.holdfast.redlock.InternalContender;
+import dev.holdfast.redlock.InternalRedlock;
 import dev.holdfast.redlock.Lock;
 import dev.holdfast.redlock.LockRecord;
 import dev.holdfast.redlock.NodeStatus;
-import dev.holdfast.redlock.Redlock;
 import dev.holdfast.redlock.RedlockObserver;
 import dev.holdfast.redlock.Reply;
 import dev.holdfast.redlock.redis.NodeSet.Security;
@@ -20,6 +21,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
@@ -51,7 +53,7 @@ class ReleasedNodeDataTest {
     private final SkippingClock clock = new SkippingClock();
     private final NodeData data;
     private RedisProcess server;
-    private Redlock redlock;
+    private InternalRedlock redlock;
     private long largestToken;
 
     /**
@@ -204,7 +206,8 @@ class ReleasedNodeDataTest {
         largestToken = Long.parseLong(stored(":max")[0]);
         NodeSet set =
                 NodeSet.managed("kept", data.uid(), List.of(server.endpoint()), LONGEST_LEASE, true, Security.none());
-        redlock = set.open("new", clock, RedlockObserver.NONE).start();
+        redlock = RedisEngines.open(set, Optional.empty(), "new", clock, RedlockObserver.NONE)
+                .start();
         await().until(() -> redlock.nodeStatus().getFirst().state() == NodeStatus.State.VOTING);
     }
 
@@ -232,7 +235,7 @@ class ReleasedNodeDataTest {
     private Acquisition tryOnce(Lock lock) {
         CompletableFuture<Acquisition> first = new CompletableFuture<>();
         CompletableFuture<Acquisition> last = new CompletableFuture<>();
-        Contender contender = redlock.contend(lock, Duration.ZERO, new Contender.Listener() {
+        InternalContender contender = redlock.contend(lock, Duration.ZERO, new Contender.Listener() {
             @Override
             public void onRefusal(Acquisition refusal) {
                 first.complete(refusal);

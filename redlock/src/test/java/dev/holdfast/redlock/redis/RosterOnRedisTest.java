@@ -6,9 +6,9 @@ import static dev.holdfast.redlock.redis.SharedRedis.user;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import dev.holdfast.redlock.InternalRedlock;
 import dev.holdfast.redlock.Lock;
 import dev.holdfast.redlock.LockNode;
-import dev.holdfast.redlock.Redlock;
 import dev.holdfast.redlock.Reply;
 import dev.holdfast.redlock.Request;
 import dev.holdfast.redlock.Roster;
@@ -51,7 +51,7 @@ class RosterOnRedisTest {
                 .orElseThrow();
     }
 
-    private static void assertShared(Redlock one, Redlock other) throws InterruptedException {
+    private static void assertShared(InternalRedlock one, InternalRedlock other) throws InterruptedException {
         Roster watched = one.roster(LOCK);
         Semaphore news = new Semaphore(0);
         watched.watch(news::release);
@@ -70,7 +70,7 @@ class RosterOnRedisTest {
     void externalNodesKeepARosterWhileAQuorumAnswers() throws Exception {
         try (ExternalServers servers = new ExternalServers(3, LEASE)) {
             NodeSetAdmin.create(servers.set(servers.set().nodes(), LEASE, false));
-            Redlock a = servers.client("a");
+            InternalRedlock a = servers.client("a");
             assertShared(a, servers.client("b"));
 
             servers.server(0).kill();
@@ -90,11 +90,12 @@ class RosterOnRedisTest {
         try (SharedRedis redis = new SharedRedis(executable, 1, List.of(OPERATOR, user("a")));
                 NodeConnection operator = redis.connect("operator", "operator-secret")) {
             redis.admin().admit(Set.of("a"));
-            try (Redlock a = redis.set("a").open("a");
-                    Redlock b = redis.set("a").open("b")) {
+            try (InternalRedlock a = (InternalRedlock) redis.set("a").open("a");
+                    InternalRedlock b = (InternalRedlock) redis.set("a").open("b")) {
                 assertShared(a, b); // With the rights of a namespace.
             }
-            try (LockNode node = redis.set("a").connect(new SystemEnvironment()).getFirst()) {
+            try (LockNode node = RedisEngines.connect(redis.set("a"), Optional.empty(), new SystemEnvironment())
+                    .getFirst()) {
                 AtomicLong operation = new AtomicLong();
                 await().atMost(PATIENCE)
                         .until(() -> together(node, renewal(operation)).equals(List.of(new Reply.Done())));

@@ -3,7 +3,7 @@ package dev.holdfast.redlock.redis;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import dev.holdfast.redlock.Redlock;
+import dev.holdfast.redlock.InternalRedlock;
 import java.time.Duration;
 import java.util.Map;
 import java.util.Optional;
@@ -18,8 +18,8 @@ class UnreachableHolderNotifierTest {
     @Test
     void onlyTheNamedProcessIsToldAndReadsItsMarks() throws Exception {
         try (RedisCluster cluster = new RedisCluster(3, MINUTE);
-                Redlock marked = cluster.client("pod-0");
-                Redlock other = cluster.client("pod-1")) {
+                InternalRedlock marked = cluster.client("pod-0");
+                InternalRedlock other = cluster.client("pod-1")) {
             AtomicInteger calls = new AtomicInteger();
             marked.unreachableMarksRoster().watch(calls::incrementAndGet);
             await("each node has confirmed the subscription").until(() -> calls.get() == 3);
@@ -38,13 +38,13 @@ class UnreachableHolderNotifierTest {
         }
     }
 
-    private static Set<String> marks(Redlock engine) {
+    private static Set<String> marks(InternalRedlock engine) {
         return await().until(() -> read(engine), Optional::isPresent)
                 .orElseThrow()
                 .keySet();
     }
 
-    private static Optional<Map<String, Long>> read(Redlock engine) {
+    private static Optional<Map<String, Long>> read(InternalRedlock engine) {
         CompletableFuture<Optional<Map<String, Long>>> read = new CompletableFuture<>();
         engine.unreachableMarksRoster().enlist("", Duration.ZERO, read::complete);
         return read.join();

@@ -7,12 +7,12 @@ import static org.awaitility.Awaitility.await;
 
 import dev.holdfast.redlock.Acquisition;
 import dev.holdfast.redlock.Environment;
+import dev.holdfast.redlock.InternalRedlock;
 import dev.holdfast.redlock.Lease;
 import dev.holdfast.redlock.Lease.Departure;
 import dev.holdfast.redlock.LeaseEvent;
 import dev.holdfast.redlock.Lock;
 import dev.holdfast.redlock.LockNode;
-import dev.holdfast.redlock.Redlock;
 import dev.holdfast.redlock.RedlockObserver;
 import dev.holdfast.redlock.Reply;
 import dev.holdfast.redlock.Request;
@@ -64,10 +64,11 @@ class WaitingTest {
         Lock lock = Lock.named("payments", LEASE);
         AtomicInteger acquireRequests = new AtomicInteger();
         Environment environment = new SystemEnvironment();
-        List<LockNode> nodes = cluster.set().connect(environment).stream()
+        List<LockNode> nodes = RedisEngines.connect(cluster.set(), Optional.empty(), environment).stream()
                 .<LockNode>map(node -> new Counted(node, acquireRequests))
                 .toList();
-        try (Redlock waiting = new Redlock(nodes, "waiting", LEASE, environment, RedlockObserver.NONE).start()) {
+        try (InternalRedlock waiting =
+                new InternalRedlock(nodes, "waiting", LEASE, environment, RedlockObserver.NONE).start()) {
             Lease first = acquired(acquireAsync(cluster.client("first"), lock, Duration.ofSeconds(5)));
             BlockingQueue<Lease> winners = new LinkedBlockingQueue<>();
             for (int i = 0; i < WAITERS; i++) {
@@ -101,7 +102,7 @@ class WaitingTest {
         // A long lease, because so many waiters with short leases would keep the nodes busy with polls.
         Duration lease = Duration.ofSeconds(30);
         try (RedisCluster calm = new RedisCluster(3, lease)) {
-            Redlock waiting = calm.client("waiting");
+            InternalRedlock waiting = calm.client("waiting");
             List<CompletableFuture<Acquisition>> asked = new ArrayList<>();
             for (int i = 0; i < 3000; i++) {
                 asked.add(acquireAsync(waiting, Lock.key("held" + i % 3, lease), Duration.ofSeconds(40)));
@@ -122,8 +123,8 @@ class WaitingTest {
     void lockDelayFollowsAVanishedHolderButNotAnOrderlyRelease() throws Exception {
         Duration delay = Duration.ofMillis(1500);
         Lock lock = new Lock("payments", LEASE, delay, Optional.empty(), true);
-        Redlock vanishing = cluster.client("a");
-        Redlock b = cluster.client("b");
+        InternalRedlock vanishing = cluster.client("a");
+        InternalRedlock b = cluster.client("b");
         acquired(acquireAsync(vanishing, lock, Duration.ofSeconds(5)));
         vanishing.close();
 
@@ -181,10 +182,10 @@ class WaitingTest {
     @Test
     void repeatedTriesWithoutWaitingTakeOverFromAVanishedHolder() throws Exception {
         Lock lock = Lock.named("payments", LEASE);
-        Redlock vanishing = cluster.client("a");
+        InternalRedlock vanishing = cluster.client("a");
         Lease before = acquired(acquireAsync(vanishing, lock, Duration.ofSeconds(5)));
         vanishing.close();
-        Redlock b = cluster.client("b");
+        InternalRedlock b = cluster.client("b");
         List<Duration> retryAfter = new ArrayList<>();
 
         Lease lease = await().pollInterval(Duration.ofMillis(200))
@@ -198,10 +199,10 @@ class WaitingTest {
     @Test
     void waitShorterThanLockDelayStillAcquires() throws Exception {
         Lock lock = new Lock("payments", LEASE, Duration.ofMillis(1500), Optional.empty(), true);
-        Redlock vanishing = cluster.client("a");
+        InternalRedlock vanishing = cluster.client("a");
         acquired(acquireAsync(vanishing, lock, Duration.ofSeconds(5)));
         vanishing.close();
-        Redlock b = cluster.client("b");
+        InternalRedlock b = cluster.client("b");
 
         Lease lease = await().atMost(Duration.ofSeconds(20))
                 .until(() -> tried(b, lock, Duration.ofMillis(300), new ArrayList<>()), Objects::nonNull);
@@ -209,7 +210,7 @@ class WaitingTest {
         assertThat(lease.isHeld()).isTrue();
     }
 
-    private static @Nullable Lease tried(Redlock redlock, Lock lock, Duration wait, List<Duration> retryAfter)
+    private static @Nullable Lease tried(InternalRedlock redlock, Lock lock, Duration wait, List<Duration> retryAfter)
             throws Exception {
         return switch (acquireAsync(redlock, lock, wait).get(10, TimeUnit.SECONDS)) {
             case Acquisition.Acquired(var lease) -> lease;
@@ -227,7 +228,7 @@ class WaitingTest {
         Duration delay = Duration.ofMillis(1500);
         Duration maxHold = Duration.ofMillis(700);
         Lock lock = new Lock("payments", LEASE, delay, Optional.of(maxHold), true);
-        Redlock vanishing = cluster.client("a");
+        InternalRedlock vanishing = cluster.client("a");
         acquired(acquireAsync(vanishing, lock, Duration.ofSeconds(5)));
         vanishing.close();
         BlockingQueue<LeaseEvent> events = new LinkedBlockingQueue<>();
@@ -246,8 +247,9 @@ class WaitingTest {
     @Test
     void finishedContenderLeavesNoTimer() throws Exception {
         CountingTimers environment = new CountingTimers(new SystemEnvironment(), new AtomicInteger());
-        try (Redlock redlock =
-                cluster.set().open("a", environment, RedlockObserver.NONE).start()) {
+        try (InternalRedlock redlock = RedisEngines.open(
+                        cluster.set(), Optional.empty(), "a", environment, RedlockObserver.NONE)
+                .start()) {
             for (int i = 0; i < 20; i++) {
                 acquired(acquireAsync(redlock, Lock.key("key" + i, LEASE), Duration.ofMinutes(5)))
                         .release()
@@ -308,7 +310,7 @@ class WaitingTest {
     void leaseIsNotRenewedBeyondMaxHold() throws Exception {
         Lock lock = new Lock("payments", LEASE, Duration.ZERO, Optional.of(Duration.ofMillis(700)), true);
         BlockingQueue<LeaseEvent> events = new LinkedBlockingQueue<>();
-        Redlock a = cluster.client("a");
+        InternalRedlock a = cluster.client("a");
         Lease lease = acquired(acquireAsync(a, lock, Duration.ofSeconds(5), events::add));
 
         LeaseEvent overdue = events.poll(5, TimeUnit.SECONDS);

@@ -1,7 +1,7 @@
 package dev.holdfast.redlock.election;
 
+import dev.holdfast.redlock.InternalRedlock;
 import dev.holdfast.redlock.Lock;
-import dev.holdfast.redlock.Redlock;
 import dev.holdfast.redlock.election.ElectionEvent.Reason;
 import java.time.Duration;
 
@@ -12,7 +12,7 @@ public enum ElectionFault {
     CAMPAIGNS_BEFORE_RELEASE_ENDS,
     IGNORES_HAND_OVER;
 
-    ElectionState createWithFault(Redlock redlock, Lock lock, ElectionDriver driver) {
+    ElectionState createWithFault(InternalRedlock redlock, Lock lock, ElectionDriver driver) {
         return switch (this) {
             case NONE -> new ElectionState(redlock, lock, driver);
             case RELEASES_BEFORE_LISTENERS_END ->

@@ -1,9 +1,10 @@
 package dev.holdfast.redlock.election;
 
 import dev.holdfast.redlock.Environment;
+import dev.holdfast.redlock.InternalLease;
+import dev.holdfast.redlock.InternalRedlock;
 import dev.holdfast.redlock.Lease;
 import dev.holdfast.redlock.Lock;
-import dev.holdfast.redlock.Redlock;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Optional;
@@ -13,7 +14,7 @@ import java.util.concurrent.CompletableFuture;
 /** Drives a real {@link Election} in virtual time, where the product has an {@link ElectionThread}. */
 public final class VirtualElection implements ElectionDriver {
 
-    public final Election election;
+    public final InternalElection election;
     private final ElectionState state;
     private final Environment process;
     private final Queue<Runnable> inputs = new ArrayDeque<>();
@@ -22,14 +23,14 @@ public final class VirtualElection implements ElectionDriver {
     private boolean isInInput;
     private Duration inputDelay = Duration.ZERO;
 
-    public VirtualElection(Redlock redlock, Lock lock, Environment process, ElectionFault fault) {
+    public VirtualElection(InternalRedlock redlock, Lock lock, Environment process, ElectionFault fault) {
         this.process = process;
         this.state = fault.createWithFault(redlock, lock, this);
-        this.election = new Election(state);
+        this.election = new InternalElection(state);
     }
 
     /** Creates {@link Shards} whose elections run in virtual time, on a Kubernetes node of their own. */
-    public static Shards shards(Redlock redlock, Lock lock, int count, Environment process) {
+    public static Shards shards(InternalRedlock redlock, Lock lock, int count, Environment process) {
         return new Shards(
                 redlock,
                 lock,
@@ -45,7 +46,7 @@ public final class VirtualElection implements ElectionDriver {
     }
 
     /** The lease of the present term, if it is still valid. */
-    public Optional<Lease> lease() {
+    public Optional<InternalLease> lease() {
         return election.heldLease();
     }
 

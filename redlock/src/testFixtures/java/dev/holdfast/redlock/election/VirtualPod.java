@@ -1,8 +1,8 @@
 package dev.holdfast.redlock.election;
 
-import dev.holdfast.redlock.Lease;
+import dev.holdfast.redlock.InternalLease;
+import dev.holdfast.redlock.InternalRedlock;
 import dev.holdfast.redlock.Lock;
-import dev.holdfast.redlock.Redlock;
 import dev.holdfast.redlock.VirtualNodes;
 import dev.holdfast.redlock.VirtualProcess;
 import java.time.Duration;
@@ -39,7 +39,7 @@ final class VirtualPod {
     long lastRequestAt;
 
     private final ShardSimulation simulation;
-    private final Redlock redlock;
+    private final InternalRedlock redlock;
     private boolean hangs;
 
     VirtualPod(ShardSimulation simulation, ShardMembership.LocalPod localPod, NotificationMode notificationMode) {
@@ -111,7 +111,7 @@ final class VirtualPod {
     }
 
     private void exitAfterReleases() {
-        shards.elections().forEach(Election::stop);
+        shards.elections().forEach(InternalElection::stop);
         redlock.drain().thenRun(process::kill);
     }
 
@@ -123,7 +123,7 @@ final class VirtualPod {
     int heldShardCount() {
         return (int) shards.elections().stream()
                 .filter(shard -> process.isAlive()
-                        && shard.heldLease().filter(Lease::isPromising).isPresent())
+                        && shard.heldLease().filter(InternalLease::isPromising).isPresent())
                 .count();
     }
 

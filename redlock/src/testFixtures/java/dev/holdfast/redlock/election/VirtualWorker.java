@@ -11,7 +11,7 @@ final class VirtualWorker {
     private final ShardSimulation simulation;
     private final VirtualPod pod;
     private final int shard;
-    private final Election election;
+    private final InternalElection election;
 
     /** The token under which the application works; 0 for none. */
     private long token;
@@ -25,7 +25,7 @@ final class VirtualWorker {
     /** Until when a listener still passes the end of an orderly term on. */
     private long listensUntil;
 
-    VirtualWorker(ShardSimulation simulation, VirtualPod pod, int shard, Election election) {
+    VirtualWorker(ShardSimulation simulation, VirtualPod pod, int shard, InternalElection election) {
         this.simulation = simulation;
         this.pod = pod;
         this.shard = shard;

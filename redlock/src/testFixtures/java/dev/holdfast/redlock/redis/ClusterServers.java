@@ -1,6 +1,6 @@
 package dev.holdfast.redlock.redis;
 
-import dev.holdfast.redlock.Redlock;
+import dev.holdfast.redlock.InternalRedlock;
 import dev.holdfast.redlock.redis.NodeSet.Credentials;
 import dev.holdfast.redlock.redis.NodeSet.Endpoint;
 import dev.holdfast.redlock.redis.NodeSet.Security;
@@ -27,7 +27,7 @@ final class ClusterServers implements AutoCloseable {
             new Security(() -> Optional.of(new Credentials("holdfast", "secret")), Optional.empty());
 
     private final List<RedisProcess> servers = new ArrayList<>();
-    private final List<Redlock> clients = new ArrayList<>();
+    private final List<InternalRedlock> clients = new ArrayList<>();
     private final boolean durable;
     private String uid = UUID.randomUUID().toString();
 
@@ -72,14 +72,14 @@ final class ClusterServers implements AutoCloseable {
         uid = UUID.randomUUID().toString();
     }
 
-    Redlock client(NodeSet set, String pod) {
-        clients.add(set.open(pod));
+    InternalRedlock client(NodeSet set, String pod) {
+        clients.add((InternalRedlock) set.open(pod));
         return clients.getLast();
     }
 
     @Override
     public void close() {
-        clients.forEach(Redlock::close);
+        clients.forEach(InternalRedlock::close);
         servers.forEach(RedisProcess::close);
     }
 }

@@ -2,6 +2,7 @@ package dev.holdfast.redlock.redis;
 
 import static org.awaitility.Awaitility.await;
 
+import dev.holdfast.redlock.InternalRedlock;
 import dev.holdfast.redlock.NodeStatus;
 import dev.holdfast.redlock.Redlock;
 import dev.holdfast.redlock.redis.NodeSet.Endpoint;
@@ -21,7 +22,7 @@ public final class ExternalServers implements AutoCloseable {
     private final Path executable;
     private final List<RedisProcess> servers = new ArrayList<>();
     private final List<FaultProxy> addresses = new ArrayList<>();
-    private final List<Redlock> clients = new ArrayList<>();
+    private final List<InternalRedlock> clients = new ArrayList<>();
     private final NodeSet set;
 
     /** Empty servers that do not vote yet. */
@@ -63,12 +64,12 @@ public final class ExternalServers implements AutoCloseable {
         return servers.getLast();
     }
 
-    Redlock client(String holder) {
+    InternalRedlock client(String holder) {
         return client(set, holder);
     }
 
-    Redlock client(NodeSet as, String holder) {
-        clients.add(as.open(holder));
+    InternalRedlock client(NodeSet as, String holder) {
+        clients.add((InternalRedlock) as.open(holder));
         return clients.getLast();
     }
 
@@ -79,7 +80,7 @@ public final class ExternalServers implements AutoCloseable {
 
     @Override
     public void close() throws IOException {
-        clients.forEach(Redlock::close);
+        clients.forEach(InternalRedlock::close);
         for (FaultProxy address : addresses) {
             address.close();
         }

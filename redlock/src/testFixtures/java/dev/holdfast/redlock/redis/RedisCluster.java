@@ -1,6 +1,6 @@
 package dev.holdfast.redlock.redis;
 
-import dev.holdfast.redlock.Redlock;
+import dev.holdfast.redlock.InternalRedlock;
 import dev.holdfast.redlock.RedlockObserver;
 import dev.holdfast.redlock.SystemEnvironment;
 import dev.holdfast.redlock.redis.NodeSet.Endpoint;
@@ -11,13 +11,14 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.UUID;
 
 /** A new node set on real Redis servers, and its clients. */
 public final class RedisCluster implements AutoCloseable {
 
     private final List<RedisProcess> servers = new ArrayList<>();
-    private final List<Redlock> clients = new ArrayList<>();
+    private final List<InternalRedlock> clients = new ArrayList<>();
     private final NodeSet set;
 
     public RedisCluster(int nodes, Duration maxLease) throws IOException, UnusableNodeException {
@@ -42,28 +43,29 @@ public final class RedisCluster implements AutoCloseable {
     }
 
     /** A client with its own connections, clocks and timers, as in a separate process. */
-    public Redlock client(String holder) {
+    public InternalRedlock client(String holder) {
         return client(set, holder);
     }
 
     /** A client with an observer. */
-    public Redlock client(String holder, RedlockObserver observer) {
+    public InternalRedlock client(String holder, RedlockObserver observer) {
         return client(set, holder, observer);
     }
 
-    Redlock client(NodeSet as, String holder) {
+    InternalRedlock client(NodeSet as, String holder) {
         return client(as, holder, RedlockObserver.NONE);
     }
 
-    private Redlock client(NodeSet as, String holder, RedlockObserver observer) {
-        Redlock redlock = as.open(holder, new SystemEnvironment(), observer).start();
+    private InternalRedlock client(NodeSet as, String holder, RedlockObserver observer) {
+        InternalRedlock redlock = RedisEngines.open(as, Optional.empty(), holder, new SystemEnvironment(), observer)
+                .start();
         clients.add(redlock);
         return redlock;
     }
 
     @Override
     public void close() {
-        clients.forEach(Redlock::close);
+        clients.forEach(InternalRedlock::close);
         servers.forEach(RedisProcess::close);
     }
 }

@@ -3,11 +3,12 @@ package dev.holdfast.sidecar.config;
 import dev.holdfast.contract.LockFile;
 import dev.holdfast.contract.PodContract;
 import dev.holdfast.redlock.Environment;
-import dev.holdfast.redlock.Redlock;
+import dev.holdfast.redlock.InternalRedlock;
 import dev.holdfast.redlock.RedlockObserver;
 import dev.holdfast.redlock.redis.NodeResolver;
 import dev.holdfast.redlock.redis.NodeSet;
 import dev.holdfast.redlock.redis.NodeSet.Endpoint;
+import dev.holdfast.redlock.redis.RedisEngines;
 import io.vertx.core.json.DecodeException;
 import io.vertx.core.json.JsonObject;
 import java.io.IOException;
@@ -27,12 +28,16 @@ public final class ClusterIpConnector {
      * Creates the engine for a node set, without starting it. Its connections use the ClusterIPs that the lock files
      * contain at the time of connecting.
      */
-    public static Redlock openEngine(
+    public static InternalRedlock openEngine(
             NodeSet set, Path lockFolder, String pod, Environment environment, RedlockObserver observer) {
         Function<String, Optional<InetAddress>> clusterIpLookup =
                 set.external() ? _ -> Optional.empty() : host -> lookUpClusterIp(lockFolder, set.uid(), host);
-        return withClusterIpFallbacks(set)
-                .open(Optional.of(new NodeResolver(clusterIpLookup)), pod, environment, observer);
+        return RedisEngines.open(
+                withClusterIpFallbacks(set),
+                Optional.of(new NodeResolver(clusterIpLookup)),
+                pod,
+                environment,
+                observer);
     }
 
     private static NodeSet withClusterIpFallbacks(NodeSet set) {

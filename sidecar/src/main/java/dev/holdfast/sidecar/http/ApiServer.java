@@ -1,6 +1,6 @@
 package dev.holdfast.sidecar.http;
 
-import dev.holdfast.redlock.election.Election;
+import dev.holdfast.redlock.election.InternalElection;
 import dev.holdfast.redlock.election.Shards;
 import dev.holdfast.sidecar.mutex.KeyLeaseRegistry;
 import dev.holdfast.sidecar.mutex.Mutex;
@@ -81,7 +81,7 @@ public final class ApiServer {
     public ApiServer(
             Vertx vertx,
             String pod,
-            List<Election> elections,
+            List<InternalElection> elections,
             List<Mutex> mutexes,
             List<Shards> sharded,
             KeyLeaseRegistry keyLeaseRegistry,
@@ -99,7 +99,7 @@ public final class ApiServer {
     ApiServer(
             Vertx vertx,
             String pod,
-            List<Election> elections,
+            List<InternalElection> elections,
             List<Mutex> mutexes,
             List<Shards> sharded,
             KeyLeaseRegistry keyLeaseRegistry,
@@ -118,7 +118,7 @@ public final class ApiServer {
             Vertx vertx,
             String pod,
             Locks locks,
-            List<Election> elections,
+            List<InternalElection> elections,
             KeyLeaseRegistry keyLeaseRegistry,
             int maxWaitingCalls,
             Function<HttpServerRequest, Optional<Problem>> requestFilter) {

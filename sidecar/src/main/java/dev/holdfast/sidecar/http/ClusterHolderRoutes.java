@@ -2,7 +2,7 @@ package dev.holdfast.sidecar.http;
 
 import dev.holdfast.redlock.Acquisition.Holder;
 import dev.holdfast.redlock.Redlock.Inspection;
-import dev.holdfast.redlock.election.Election;
+import dev.holdfast.redlock.election.InternalElection;
 import dev.holdfast.redlock.election.Leadership;
 import io.vertx.core.http.HttpHeaders;
 import io.vertx.core.json.JsonObject;
@@ -76,7 +76,7 @@ final class ClusterHolderRoutes {
     }
 
     /** Responds if this pod is the leader. Otherwise returns false without responding. */
-    private static boolean respondIfLeader(Call call, Election election, boolean isOnHealthPort) {
+    private static boolean respondIfLeader(Call call, InternalElection election, boolean isOnHealthPort) {
         Leadership leadership = election.leadership();
         if (leadership instanceof Leadership.Leading) {
             respond(
@@ -94,7 +94,7 @@ final class ClusterHolderRoutes {
      * Reads the holder from Redis and responds. The cached holder is not enough, because a standby that is cut off from
      * Redis still remembers the last holder that it saw.
      */
-    private void inspectAndRespond(Call call, Election election, boolean isOnHealthPort) {
+    private void inspectAndRespond(Call call, InternalElection election, boolean isOnHealthPort) {
         Objects.requireNonNull(inspectionCoalescersByLock.get(election.lock())).whenInspected(call, found -> {
             if (respondIfLeader(call, election, isOnHealthPort)) {
                 return;
@@ -106,7 +106,7 @@ final class ClusterHolderRoutes {
         });
     }
 
-    private static Optional<Holder> findHolderOtherThanThisPod(Election election, Inspection found) {
+    private static Optional<Holder> findHolderOtherThanThisPod(InternalElection election, Inspection found) {
         if (found instanceof Inspection.Unknown) {
             return Optional.empty();
         }
@@ -124,7 +124,7 @@ final class ClusterHolderRoutes {
 
     private static void respond(
             Call call,
-            Election election,
+            InternalElection election,
             boolean isLockStateKnown,
             @Nullable JsonObject holder,
             boolean isOnHealthPort) {

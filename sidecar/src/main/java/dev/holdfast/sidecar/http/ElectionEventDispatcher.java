@@ -1,7 +1,7 @@
 package dev.holdfast.sidecar.http;
 
-import dev.holdfast.redlock.election.Election;
 import dev.holdfast.redlock.election.ElectionEvent;
+import dev.holdfast.redlock.election.InternalElection;
 import java.time.Duration;
 import java.util.List;
 import java.util.Set;
@@ -15,12 +15,12 @@ import java.util.function.BooleanSupplier;
  */
 final class ElectionEventDispatcher {
 
-    private final Election election;
+    private final InternalElection election;
     private final Set<Listener> listeners = ConcurrentHashMap.newKeySet();
     private volatile boolean isLeaseAtRiskOfExpiry;
 
     /** Subscribes to the election. Create it before the election starts, so that it misses no events. */
-    ElectionEventDispatcher(Election election) {
+    ElectionEventDispatcher(InternalElection election) {
         this.election = election;
         election.addListener(event -> {
             switch (event) {
@@ -40,7 +40,7 @@ final class ElectionEventDispatcher {
         return isLeaseAtRiskOfExpiry;
     }
 
-    Election election() {
+    InternalElection election() {
         return election;
     }
 

@@ -1,7 +1,7 @@
 package dev.holdfast.sidecar.http;
 
 import dev.holdfast.contract.ProbePaths;
-import dev.holdfast.redlock.election.Election;
+import dev.holdfast.redlock.election.InternalElection;
 import dev.holdfast.redlock.election.Leadership;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
@@ -45,7 +45,7 @@ public final class HealthServer {
      * @param locksRequiredForStart the locks that this pod must hold before its application may start
      * @param metrics returns the current metrics in the Prometheus text format
      */
-    public HealthServer(Vertx vertx, List<Election> locksRequiredForStart, Supplier<String> metrics) {
+    public HealthServer(Vertx vertx, List<InternalElection> locksRequiredForStart, Supplier<String> metrics) {
         this.locksRequiredForStart =
                 locksRequiredForStart.stream().map(ElectionEventDispatcher::new).toList();
         Connections connections = new Connections(

@@ -1,7 +1,7 @@
 package dev.holdfast.sidecar.http;
 
 import dev.holdfast.contract.Sharing;
-import dev.holdfast.redlock.election.Election;
+import dev.holdfast.redlock.election.InternalElection;
 import dev.holdfast.sidecar.http.EventStream.State;
 import io.vertx.core.json.JsonObject;
 import java.time.Clock;
@@ -56,7 +56,7 @@ final class LeaderElectorRoutes {
     }
 
     private JsonObject holderJson(LeaderLock lock, boolean grantsValidity) {
-        Election election = lock.election();
+        InternalElection election = lock.election();
         JsonObject holder = LockState.render(
                         election, grantsValidity ? lock.grantValidityToRequestWithoutWorkerId() : election.leadership())
                 .getJsonObject("holder");
@@ -76,7 +76,7 @@ final class LeaderElectorRoutes {
      * Returns the holder's pod name, qualified with its cluster if that is a different one. Applications compare the
      * result with their own pod name, so a pod of the same name in another cluster must not match.
      */
-    private static String holderName(JsonObject holder, Election election) {
+    private static String holderName(JsonObject holder, InternalElection election) {
         String pod = holder.getString("pod");
         String cluster = holder.getString("cluster");
         return Optional.ofNullable(cluster).equals(election.cluster()) ? pod : Sharing.holder(pod, cluster);

@@ -1,6 +1,6 @@
 package dev.holdfast.sidecar.http;
 
-import dev.holdfast.redlock.election.Election;
+import dev.holdfast.redlock.election.InternalElection;
 import dev.holdfast.redlock.election.Leadership;
 import dev.holdfast.sidecar.workers.WorkerCoordinator;
 import java.time.Duration;
@@ -11,7 +11,7 @@ import java.util.function.Supplier;
 
 /** Bundles what the HTTP routes need for one Leader lock: its election, event dispatcher, workers and health check. */
 record LeaderLock(
-        Election election,
+        InternalElection election,
         ElectionEventDispatcher eventDispatcher,
         LockWorkers workers,
         Supplier<Optional<String>> unhealthyReason) {

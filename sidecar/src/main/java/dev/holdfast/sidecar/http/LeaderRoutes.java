@@ -3,7 +3,7 @@ package dev.holdfast.sidecar.http;
 import dev.holdfast.contract.LockMode;
 import dev.holdfast.redlock.Standing;
 import dev.holdfast.redlock.Tick;
-import dev.holdfast.redlock.election.Election;
+import dev.holdfast.redlock.election.InternalElection;
 import dev.holdfast.redlock.election.Leadership;
 import dev.holdfast.sidecar.http.EventStream.State;
 import dev.holdfast.sidecar.mutex.Mutex;
@@ -123,7 +123,7 @@ final class LeaderRoutes {
      * then be given a term that it cannot use.
      */
     private static void handleLeaderPoll(Call call, LeaderLock lock) {
-        Election election = recordHoldfastRunHeadersAndGetElection(call, lock);
+        InternalElection election = recordHoldfastRunHeadersAndGetElection(call, lock);
         RequestParams query = RequestParams.parseQuery(call, "until", "timeout");
         Optional<String> until = query.optionalString("until");
         Optional<Duration> timeout =
@@ -160,7 +160,7 @@ final class LeaderRoutes {
      * Returns the lock's election. If the request comes from holdfast-run, it first records that holdfast-run
      * supervises the application, and whether the application's last start failed.
      */
-    private static Election recordHoldfastRunHeadersAndGetElection(Call call, LeaderLock lock) {
+    private static InternalElection recordHoldfastRunHeadersAndGetElection(Call call, LeaderLock lock) {
         if (call.isFromHoldfastRun()) {
             lock.election().supervise();
             lock.workers().coordinator().recordSupervisedProgramStartResult(call.hasChildProcessFailedToStart());
@@ -194,7 +194,7 @@ final class LeaderRoutes {
     }
 
     private static void handleResign(Call call, LeaderLock lock) {
-        Election election = recordHoldfastRunHeadersAndGetElection(call, lock);
+        InternalElection election = recordHoldfastRunHeadersAndGetElection(call, lock);
         RequestParams.parseQuery(call);
         RequestParams body = RequestParams.parseBody(
                 call,
@@ -254,7 +254,7 @@ final class LeaderRoutes {
 
         @Override
         public State state(boolean willBeSent) {
-            Election election = lock.election();
+            InternalElection election = lock.election();
             JsonObject json = LockState.render(
                     election, willBeSent ? lock.grantValidityToRequestWithoutWorkerId() : election.leadership());
             return new State(json, lock.eventDispatcher().isLeaseAtRiskOfExpiry() && json.getBoolean("held"));

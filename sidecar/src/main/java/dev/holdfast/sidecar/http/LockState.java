@@ -4,6 +4,7 @@ import dev.holdfast.contract.Sharing;
 import dev.holdfast.redlock.Acquisition.Holder;
 import dev.holdfast.redlock.NodeStatus;
 import dev.holdfast.redlock.election.Election;
+import dev.holdfast.redlock.election.InternalElection;
 import dev.holdfast.redlock.election.Leadership;
 import dev.holdfast.sidecar.mutex.Mutex;
 import io.vertx.core.json.JsonObject;
@@ -42,7 +43,7 @@ final class LockState {
      *     state from {@link Election#promise}, which guarantees that no other pod takes over during that time. For
      *     display only, get it from {@link Election#leadership}
      */
-    static JsonObject render(Election election, Leadership leadership) {
+    static JsonObject render(InternalElection election, Leadership leadership) {
         JsonObject json = new JsonObject().put("lock", election.lock()).put("mode", "Leader");
         election.cluster().ifPresent(own -> json.put("cluster", own));
         boolean isMultiCluster = election.cluster().isPresent();
@@ -65,7 +66,7 @@ final class LockState {
     }
 
     /** Adds the fields of the leader's term: fencing token, validity, slot and hand-over flag. */
-    static void addTermFields(JsonObject json, Election election, Leadership.Leading leading) {
+    static void addTermFields(JsonObject json, InternalElection election, Leadership.Leading leading) {
         json.put("fencingToken", leading.fencingToken())
                 .put("validForMs", leading.validFor().toMillis());
         if (election.holders() > 1 || leading.slot() > 0) {
@@ -77,7 +78,7 @@ final class LockState {
     }
 
     /** Adds the timing fields that every response to a worker's poll contains. */
-    static JsonObject addTimingFields(JsonObject json, Election election, Duration pollAfter) {
+    static JsonObject addTimingFields(JsonObject json, InternalElection election, Duration pollAfter) {
         return json.put("pollAfterMs", pollAfter.toMillis())
                 .put("leaseDurationMs", election.settings().leaseDuration().toMillis())
                 .put("handOverTimeoutMs", election.handOverTimeout().toMillis());

@@ -3,8 +3,8 @@ package dev.holdfast.sidecar.http;
 import dev.holdfast.redlock.Acquisition.Holder;
 import dev.holdfast.redlock.Standing;
 import dev.holdfast.redlock.election.ActiveTerm;
-import dev.holdfast.redlock.election.Election;
 import dev.holdfast.redlock.election.ElectionEvent;
+import dev.holdfast.redlock.election.InternalElection;
 import dev.holdfast.redlock.election.Leadership;
 import dev.holdfast.redlock.election.Shards;
 import dev.holdfast.sidecar.http.EventStream.State;
@@ -54,10 +54,10 @@ final class LockWorkers implements WorkerHost {
 
     private final Context context;
     private final BooleanSupplier isCpuStarved;
-    private final Supplier<List<Election>> elections;
+    private final Supplier<List<InternalElection>> elections;
     private final Optional<Shards> shards;
     private final Consumer<WorkerReport> onReport;
-    private final Election firstElection;
+    private final InternalElection firstElection;
     private final long clockOriginNanos;
     private final WorkerCoordinator workerCoordinator;
 
@@ -84,7 +84,7 @@ final class LockWorkers implements WorkerHost {
      */
     private LockWorkers(
             Context context,
-            Supplier<List<Election>> elections,
+            Supplier<List<InternalElection>> elections,
             Optional<Shards> shards,
             ApiServer.WorkerSettings settings) {
         this.context = context;
@@ -103,7 +103,7 @@ final class LockWorkers implements WorkerHost {
     }
 
     /** Creates the worker tracking for a Leader lock. Call it before the election starts. */
-    static LockWorkers of(Context context, Election election, ApiServer.WorkerSettings settings) {
+    static LockWorkers of(Context context, InternalElection election, ApiServer.WorkerSettings settings) {
         LockWorkers workers = new LockWorkers(context, () -> List.of(election), Optional.empty(), settings);
         workers.observeElection(election);
         return workers;
@@ -116,7 +116,7 @@ final class LockWorkers implements WorkerHost {
         return workers;
     }
 
-    private void observeElection(Election election) {
+    private void observeElection(InternalElection election) {
         election.observe(event -> {
             switch (event) {
                 case ElectionEvent.Acquired _, ElectionEvent.HandingOver _, ElectionEvent.Lost _ ->
@@ -164,7 +164,7 @@ final class LockWorkers implements WorkerHost {
      * worker, the validity may be capped. Otherwise repeated requests, such as health checks, could keep the lock in
      * this pod while that worker is frozen.
      */
-    Leadership grantValidityToRequestWithoutWorkerId(Election election) {
+    Leadership grantValidityToRequestWithoutWorkerId(InternalElection election) {
         return election.term()
                 .flatMap(workerCoordinator::anonymousValidityLimit)
                 .map(election::promise)
@@ -176,7 +176,7 @@ final class LockWorkers implements WorkerHost {
      * with validity for the current term is shown as the leader. The other workers of a leading pod are shown as
      * standbys, with their own pod as the holder.
      */
-    static Leadership leadershipForWorker(Election election, Map<ActiveTerm, Duration> validity) {
+    static Leadership leadershipForWorker(InternalElection election, Map<ActiveTerm, Duration> validity) {
         Leadership current = election.leadership();
         if (!(current instanceof Leadership.Leading it)) {
             return current;
@@ -195,7 +195,7 @@ final class LockWorkers implements WorkerHost {
      * Returns a function that gives the leadership state for the response to a resignation. A worker sees only its
      * remaining validity, and is not assigned a new term.
      */
-    Function<Election, Leadership> leadershipAfterResignation(Call call) {
+    Function<InternalElection, Leadership> leadershipAfterResignation(Call call) {
         var own = call.workerHeaders().map(worker -> workerCoordinator.remainingValidityOf(worker.id()));
         return election -> own.isPresent()
                 ? leadershipForWorker(election, own.get())
@@ -203,7 +203,7 @@ final class LockWorkers implements WorkerHost {
     }
 
     /** Whether the caller may start a hand-over. A worker may do so only if the current term is assigned to it. */
-    boolean mayCallerStartHandOver(Call call, Election election) {
+    boolean mayCallerStartHandOver(Call call, InternalElection election) {
         return call.workerHeaders().isEmpty()
                 || call.workerId().equals(election.term().map(ActiveTerm::worker));
     }
@@ -215,7 +215,7 @@ final class LockWorkers implements WorkerHost {
      * @return whether the resignation may proceed. False if the term is not assigned to that worker, and always true
      *     for a request without a worker id
      */
-    boolean endAssignmentOfResigningWorker(Optional<String> worker, Election election, long token) {
+    boolean endAssignmentOfResigningWorker(Optional<String> worker, InternalElection election, long token) {
         return worker.map(id -> workerCoordinator.resign(id, findTerm(election, token)))
                 .orElse(true);
     }
@@ -224,7 +224,7 @@ final class LockWorkers implements WorkerHost {
      * Records that the calling worker resigns this shard, which may count as a failure of its work. Returns false if
      * the pod should now accept no more shards. For a request without a worker id, it always returns true.
      */
-    boolean recordShardResignation(Call call, Election election, int shard, long token) {
+    boolean recordShardResignation(Call call, InternalElection election, int shard, long token) {
         call.workerHeaders()
                 .ifPresent(worker -> findTerm(election, token)
                         .ifPresent(term -> workerCoordinator.onShardResigning(worker.id(), shard, term)));
@@ -250,7 +250,7 @@ final class LockWorkers implements WorkerHost {
         return one.compareTo(other) < 0 ? one : other;
     }
 
-    private static Optional<ActiveTerm> findTerm(Election election, long token) {
+    private static Optional<ActiveTerm> findTerm(InternalElection election, long token) {
         return election.term().filter(term -> term.fencingToken() == token);
     }
 

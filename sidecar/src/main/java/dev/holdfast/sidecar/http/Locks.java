@@ -1,7 +1,7 @@
 package dev.holdfast.sidecar.http;
 
 import dev.holdfast.contract.LockMode;
-import dev.holdfast.redlock.election.Election;
+import dev.holdfast.redlock.election.InternalElection;
 import dev.holdfast.redlock.election.Shards;
 import dev.holdfast.sidecar.mutex.Mutex;
 import io.vertx.core.Context;
@@ -32,13 +32,13 @@ record Locks(
      */
     static Locks of(
             Vertx vertx,
-            List<Election> elections,
+            List<InternalElection> elections,
             List<Mutex> mutexes,
             List<Shards> sharded,
             ApiServer.WorkerSettings settings) {
         Context context = vertx.getOrCreateContext();
         Locks locks = new Locks(new TreeMap<>(), new TreeMap<>(), new TreeMap<>());
-        for (Election election : elections) {
+        for (InternalElection election : elections) {
             LockWorkers workers = LockWorkers.of(context, election, settings);
             locks.leaderLocksByName.put(
                     election.lock(),

@@ -1,6 +1,6 @@
 package dev.holdfast.sidecar.http;
 
-import dev.holdfast.redlock.election.Election;
+import dev.holdfast.redlock.election.InternalElection;
 import dev.holdfast.sidecar.request.BadRequestException;
 import java.time.Duration;
 import java.util.List;
@@ -100,11 +100,11 @@ final class ShardRoutes {
     }
 
     private static void releaseShard(Call call, ShardState lock, long shard, long token, Optional<Duration> standDown) {
-        List<Election> elections = lock.shards().elections();
+        List<InternalElection> elections = lock.shards().elections();
         if (shard < 0 || shard >= elections.size()) {
             throw new BadRequestException("shard is " + shard + "; allowed: 0 to " + (elections.size() - 1));
         }
-        Election election = elections.get((int) shard);
+        InternalElection election = elections.get((int) shard);
         if (!lock.workers().recordShardResignation(call, election, (int) shard, token)) {
             // This pod should accept no more shards. Announce that before the release rather than at the next poll, or
             // the released shard could be assigned to this pod again meanwhile.

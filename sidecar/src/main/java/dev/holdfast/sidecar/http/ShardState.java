@@ -2,7 +2,7 @@ package dev.holdfast.sidecar.http;
 
 import dev.holdfast.contract.CandidateReport;
 import dev.holdfast.redlock.NodeStatus;
-import dev.holdfast.redlock.election.Election;
+import dev.holdfast.redlock.election.InternalElection;
 import dev.holdfast.redlock.election.Leadership;
 import dev.holdfast.redlock.election.Participation;
 import dev.holdfast.redlock.election.Shards;
@@ -111,7 +111,7 @@ final class ShardState {
      *     being handed over are released immediately
      */
     JsonObject poll(Call call, boolean wantsMore, boolean isFinished) {
-        BiPredicate<Election, Long> tryFinish = (election, token) ->
+        BiPredicate<InternalElection, Long> tryFinish = (election, token) ->
                 isFinished && workers.endAssignmentOfResigningWorker(call.workerId(), election, token);
         if (call.workerHeaders().isEmpty()) {
             return render(workers::grantValidityToRequestWithoutWorkerId, true, tryFinish);
@@ -138,14 +138,14 @@ final class ShardState {
      * response.
      */
     JsonObject renderWithoutValidity() {
-        return render(Election::leadership, false, (_, _) -> false);
+        return render(InternalElection::leadership, false, (_, _) -> false);
     }
 
     private JsonObject render(
-            Function<Election, Leadership> leadershipOf,
+            Function<InternalElection, Leadership> leadershipOf,
             boolean grantsValidity,
-            BiPredicate<Election, Long> tryFinish) {
-        List<Election> elections = shards.elections();
+            BiPredicate<InternalElection, Long> tryFinish) {
+        List<InternalElection> elections = shards.elections();
         if (kubernetesSelectorsByShard.size() != elections.size()) {
             kubernetesSelectorsByShard = ShardSelectors.of(elections.size());
         }
@@ -154,7 +154,7 @@ final class ShardState {
         long minValidForMillis = Long.MAX_VALUE;
         boolean isStopping = eventDispatcher.isStopping();
         for (int shard = 0; shard < elections.size(); shard++) {
-            Election election = elections.get(shard);
+            InternalElection election = elections.get(shard);
             Leadership leadership = leadershipOf.apply(election);
             isStopping |= leadership instanceof Leadership.Stopping;
             if (!(leadership instanceof Leadership.Leading leading)
@@ -181,7 +181,7 @@ final class ShardState {
         if (elections.size() != shards.elections().size()) {
             return render(leadershipOf, grantsValidity, tryFinish); // Retry, because the shard count changed meanwhile.
         }
-        Election any = elections.getFirst();
+        InternalElection any = elections.getFirst();
         List<NodeStatus> nodes = any.nodes();
         JsonObject json = new JsonObject().put("lock", shards.lock()).put("mode", "Shards");
         addStateFields(json, isStopping, nodes, any.quorum());

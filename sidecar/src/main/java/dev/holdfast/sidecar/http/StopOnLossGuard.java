@@ -1,9 +1,9 @@
 package dev.holdfast.sidecar.http;
 
 import dev.holdfast.contract.SidecarVariables;
-import dev.holdfast.redlock.election.Election;
 import dev.holdfast.redlock.election.ElectionEvent;
 import dev.holdfast.redlock.election.ElectionEvent.Reason;
+import dev.holdfast.redlock.election.InternalElection;
 import dev.holdfast.redlock.election.Leadership;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -43,7 +43,7 @@ public final class StopOnLossGuard {
      */
     private static final Duration STAND_DOWN_AFTER_TOO_SHORT_LEASE = Duration.ofSeconds(10);
 
-    private final List<Election> elections;
+    private final List<InternalElection> elections;
     private final Duration containerStopTimeout;
     private final Path terminationMessagePath;
 
@@ -64,7 +64,7 @@ public final class StopOnLossGuard {
      */
     record FailedProbe(String reason, boolean isFinal) {}
 
-    StopOnLossGuard(List<Election> elections, Duration containerStopTimeout, Path terminationMessagePath) {
+    StopOnLossGuard(List<InternalElection> elections, Duration containerStopTimeout, Path terminationMessagePath) {
         this.elections = List.copyOf(elections);
         this.containerStopTimeout = containerStopTimeout;
         this.terminationMessagePath = terminationMessagePath;
@@ -77,7 +77,8 @@ public final class StopOnLossGuard {
      *
      * @throws IllegalArgumentException if the variable is invalid; the message says what to set
      */
-    public static Optional<StopOnLossGuard> fromEnvironment(Map<String, String> environment, List<Election> elections) {
+    public static Optional<StopOnLossGuard> fromEnvironment(
+            Map<String, String> environment, List<InternalElection> elections) {
         return Optional.ofNullable(environment.get(SidecarVariables.STOP_WITHIN))
                 .map(text -> {
                     if (!text.matches("[1-9]\\d{0,5}s")) {
@@ -94,7 +95,7 @@ public final class StopOnLossGuard {
      * hand-over wait.
      */
     synchronized boolean mayContainersStart() {
-        return findProbeFailure(Election::leadership).isEmpty();
+        return findProbeFailure(InternalElection::leadership).isEmpty();
     }
 
     /**
@@ -124,7 +125,7 @@ public final class StopOnLossGuard {
      * would then hold the lock, but could never start its containers.
      */
     synchronized void handOverLeasesShorterThanStopTimeout() {
-        for (Election election : elections) {
+        for (InternalElection election : elections) {
             if (!hasProbeSucceeded
                     && election.leadership() instanceof Leadership.Leading leading
                     && isValidityTooShort(leading)) {
@@ -143,15 +144,15 @@ public final class StopOnLossGuard {
      * lock does not delay the hand-over of the others.
      */
     private Optional<FailedProbe> tryGrantValidity(Duration validity) {
-        return findProbeFailure(Election::leadership)
+        return findProbeFailure(InternalElection::leadership)
                 .or(() -> findProbeFailure(election -> election.promise(validity)));
     }
 
-    private Optional<FailedProbe> findProbeFailure(Function<Election, Leadership> leadershipOf) {
+    private Optional<FailedProbe> findProbeFailure(Function<InternalElection, Leadership> leadershipOf) {
         if (permanentFailure != null) {
             return Optional.of(permanentFailure);
         }
-        for (Election election : elections) {
+        for (InternalElection election : elections) {
             if (!(leadershipOf.apply(election) instanceof Leadership.Leading leading) || leading.handingOver()) {
                 return Optional.of(new FailedProbe("this pod does not hold lock " + election.lock(), false));
             }
@@ -169,7 +170,7 @@ public final class StopOnLossGuard {
         return leading.validFor().compareTo(containerStopTimeout) < 0;
     }
 
-    private void onEvent(Election election, ElectionEvent event) {
+    private void onEvent(InternalElection election, ElectionEvent event) {
         switch (event) {
             case ElectionEvent.HandingOver handingOver -> onTermEndingOrEnded(election, handingOver.reason());
             case ElectionEvent.Lost lost -> onTermEndingOrEnded(election, lost.reason());
@@ -181,7 +182,7 @@ public final class StopOnLossGuard {
      * Fails all future liveness probes when a term ends, or its hand-over begins, after the containers have started.
      * They must not continue under a later fencing token, because another pod may have held the lock in between.
      */
-    private synchronized void onTermEndingOrEnded(Election election, Reason reason) {
+    private synchronized void onTermEndingOrEnded(InternalElection election, Reason reason) {
         if (!hasProbeSucceeded || permanentFailure != null) {
             return;
         }
@@ -191,7 +192,7 @@ public final class StopOnLossGuard {
             // probes.
             isSidecarStopping = true;
         } else {
-            elections.forEach(Election::stop);
+            elections.forEach(InternalElection::stop);
         }
     }
 

@@ -2,8 +2,8 @@ package dev.holdfast.sidecar.kubernetes;
 
 import dev.holdfast.contract.ConditionMessage.Flag;
 import dev.holdfast.redlock.Environment;
-import dev.holdfast.redlock.election.Election;
 import dev.holdfast.redlock.election.ElectionEvent;
+import dev.holdfast.redlock.election.InternalElection;
 import java.time.Duration;
 import java.util.EnumSet;
 import java.util.List;
@@ -20,7 +20,7 @@ final class HandOverFlags {
     private HandOverFlags() {}
 
     /** The flags of a lock with these elections, of which a Shards lock has one for each shard. */
-    static Set<Flag> of(List<Election> elections) {
+    static Set<Flag> of(List<InternalElection> elections) {
         Set<Flag> flags = EnumSet.noneOf(Flag.class);
         elections.stream()
                 .flatMap(election -> election.term().stream())
@@ -34,7 +34,7 @@ final class HandOverFlags {
     }
 
     /** Calls {@code onFlagDue} whenever a hand-over of this election has lasted long enough for another flag. */
-    static void observe(Election election, Environment environment, Runnable onFlagDue) {
+    static void observe(InternalElection election, Environment environment, Runnable onFlagDue) {
         election.observe(event -> {
             if (event instanceof ElectionEvent.HandingOver) {
                 DELAYS.values()

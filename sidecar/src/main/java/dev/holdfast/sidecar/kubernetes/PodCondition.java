@@ -11,6 +11,7 @@ import dev.holdfast.contract.ShardReport.OwnedShard;
 import dev.holdfast.redlock.Acquisition.Holder;
 import dev.holdfast.redlock.NodeStatus;
 import dev.holdfast.redlock.election.Election;
+import dev.holdfast.redlock.election.InternalElection;
 import dev.holdfast.redlock.election.Leadership;
 import dev.holdfast.redlock.election.Participation;
 import dev.holdfast.redlock.election.Shards;
@@ -44,7 +45,7 @@ record PodCondition(
         this(lock, held, reason, message, fencingToken, slot, null);
     }
 
-    static PodCondition of(Election election, Set<Flag> flags) {
+    static PodCondition of(InternalElection election, Set<Flag> flags) {
         String lock = election.lock();
         Leadership leadership = election.leadership();
         return leadership instanceof Leadership.Leading leading && election.mayLead()
@@ -52,7 +53,7 @@ record PodCondition(
                 : of(lock, notHeldReport(election, leadership), flags);
     }
 
-    private static CandidateReport notHeldReport(Election election, Leadership leadership) {
+    private static CandidateReport notHeldReport(InternalElection election, Leadership leadership) {
         return switch (leadership) {
             // This pod still leads, but must hand over. Report "not held" now, so that it leaves the lock's Service
             // endpoints immediately. The election releases the lock only when the validity that the application was
@@ -80,7 +81,7 @@ record PodCondition(
      */
     static PodCondition of(Shards shards, Set<Flag> flags, int nextShardCount) {
         String lock = shards.lock();
-        List<Election> elections = shards.elections();
+        List<InternalElection> elections = shards.elections();
         List<OwnedShard> owned = new ArrayList<>();
         for (int shard = 0; shard < elections.size(); shard++) {
             if (elections.get(shard).leadership() instanceof Leadership.Leading leading) {
@@ -103,7 +104,7 @@ record PodCondition(
      * Explains why this pod owns no shard. All shards use the same Redis nodes, so the first shard's election state
      * stands for all shards.
      */
-    private static CandidateReport candidateReportForPodOwningNoShard(Shards shards, List<Election> elections) {
+    private static CandidateReport candidateReportForPodOwningNoShard(Shards shards, List<InternalElection> elections) {
         return switch (elections.getFirst().leadership()) {
             case Leadership.NoQuorum _ -> noQuorumReport(elections.getFirst());
             case Leadership.Starting _ -> CandidateReport.starting();
@@ -145,13 +146,13 @@ record PodCondition(
         return of(lock, CandidateReport.stopping(), Set.of());
     }
 
-    private static CandidateReport ineligibleCandidateReport(Election election) {
+    private static CandidateReport ineligibleCandidateReport(InternalElection election) {
         return election.unmet().contains(Election.Condition.IN_ORDER)
                 ? CandidateReport.lacksEarlierLock()
                 : CandidateReport.unhealthy();
     }
 
-    private static CandidateReport noQuorumReport(Election election) {
+    private static CandidateReport noQuorumReport(InternalElection election) {
         long voting = election.nodes().stream()
                 .filter(node -> node.state() == NodeStatus.State.VOTING)
                 .count();

@@ -5,8 +5,8 @@ import dev.holdfast.contract.ConditionMessage.Flag;
 import dev.holdfast.contract.PodContract;
 import dev.holdfast.redlock.Environment;
 import dev.holdfast.redlock.Tick;
-import dev.holdfast.redlock.election.Election;
 import dev.holdfast.redlock.election.ElectionEvent;
+import dev.holdfast.redlock.election.InternalElection;
 import dev.holdfast.redlock.election.Shards;
 import dev.holdfast.sidecar.config.SidecarConfig.Cluster;
 import dev.holdfast.sidecar.kubernetes.PodStatusClient.PatchResult;
@@ -177,7 +177,7 @@ public final class PodConditions implements OwnPod {
      * @param priorityFlags supplies the flags for the condition's message that describe this pod's priority as a
      *     standby. It must not acquire any Java lock. Call {@link #onLockChanged} when its result changes
      */
-    public void maintainCondition(Election election, Supplier<Set<Flag>> priorityFlags) {
+    public void maintainCondition(InternalElection election, Supplier<Set<Flag>> priorityFlags) {
         maintainCondition(election.lock(), () -> PodCondition.of(election, flagsOf(election, priorityFlags.get())));
         election.observe(_ -> onLockChanged(election.lock()));
         HandOverFlags.observe(election, environment, () -> onLockChanged(election.lock()));
@@ -212,7 +212,7 @@ public final class PodConditions implements OwnPod {
         onLockChanged(lock);
     }
 
-    private Set<Flag> flagsOf(Election election, Set<Flag> priorityFlags) {
+    private Set<Flag> flagsOf(InternalElection election, Set<Flag> priorityFlags) {
         Set<Flag> flags = conditionFlagsCommonToAllLocks(List.of(election));
         if (election.isSupervised()) {
             flags.add(Flag.SUPERVISED);
@@ -235,7 +235,7 @@ public final class PodConditions implements OwnPod {
         return flags;
     }
 
-    private Set<Flag> conditionFlagsCommonToAllLocks(List<Election> elections) {
+    private Set<Flag> conditionFlagsCommonToAllLocks(List<InternalElection> elections) {
         Set<Flag> flags = isCpuStarved ? EnumSet.of(Flag.SHORT_OF_CPU) : EnumSet.noneOf(Flag.class);
         flags.addAll(HandOverFlags.of(elections));
         return flags;

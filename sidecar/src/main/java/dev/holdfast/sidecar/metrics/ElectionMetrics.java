@@ -1,8 +1,8 @@
 package dev.holdfast.sidecar.metrics;
 
 import dev.holdfast.contract.Sharing;
-import dev.holdfast.redlock.election.Election;
 import dev.holdfast.redlock.election.ElectionEvent;
+import dev.holdfast.redlock.election.InternalElection;
 import dev.holdfast.redlock.election.Leadership;
 import dev.holdfast.redlock.election.Shards;
 import io.prometheus.metrics.core.metrics.Counter;
@@ -19,7 +19,7 @@ final class ElectionMetrics {
     private static final List<String> EVENT_LABELS = List.of(
             "acquired", "at-risk", "recovered", "handing-over", "holder-changed", "no-quorum", "quorum-regained");
 
-    private final List<Election> elections = new CopyOnWriteArrayList<>();
+    private final List<InternalElection> elections = new CopyOnWriteArrayList<>();
     private final List<Shards> shardsLocks = new CopyOnWriteArrayList<>();
     private final Counter transitions;
 
@@ -81,7 +81,7 @@ final class ElectionMetrics {
                 "reason");
     }
 
-    void add(Election election) {
+    void add(InternalElection election) {
         elections.add(election);
         initTransitionCounters(election.lock());
         election.observe(event -> countTransition(election.lock(), event));
@@ -119,14 +119,14 @@ final class ElectionMetrics {
      * Whether this pod follows a holder in another cluster. A pod that has no quorum or does not campaign never counts,
      * because the last holder that it saw may be long gone.
      */
-    private static boolean isHeldInOtherCluster(Election election, String ownCluster) {
+    private static boolean isHeldInOtherCluster(InternalElection election, String ownCluster) {
         return election.leadership() instanceof Leadership.Following(var holder)
                 && !election.isTakeable()
                 && holder.filter(one -> !Sharing.clusterOf(one.pod()).equals(ownCluster))
                         .isPresent();
     }
 
-    private static double handOverSeconds(List<Election> elections) {
+    private static double handOverSeconds(List<InternalElection> elections) {
         return elections.stream()
                 .flatMap(election -> election.term().stream())
                 .mapToDouble(term -> term.handOverDuration().toNanos() / 1e9)

@@ -1,9 +1,9 @@
 package dev.holdfast.sidecar.metrics;
 
 import dev.holdfast.redlock.Acquisition;
+import dev.holdfast.redlock.InternalObserver;
 import dev.holdfast.redlock.Lease.Renewal;
 import dev.holdfast.redlock.LeaseEvent.Ending;
-import dev.holdfast.redlock.RedlockObserver;
 import dev.holdfast.redlock.Reply;
 import dev.holdfast.redlock.Request;
 import dev.holdfast.sidecar.mutex.KeyLease;
@@ -122,7 +122,7 @@ final class LeaseMetrics {
     }
 
     /** Creates the observer that records the metrics of a node set with {@code size} Redis nodes. */
-    RedlockObserver createObserver(String nodeSet, int size) {
+    InternalObserver createObserver(String nodeSet, int size) {
         for (int nodeIndex = 0; nodeIndex < size; nodeIndex++) {
             String node = Integer.toString(nodeIndex);
             redisNodeRoundTripTimes.initLabelValues(nodeSet, node);
@@ -139,7 +139,7 @@ final class LeaseMetrics {
         return end < 0 ? name : name.substring(0, end);
     }
 
-    private final class NodeSetObserver implements RedlockObserver {
+    private final class NodeSetObserver implements InternalObserver {
         private final String nodeSet;
 
         NodeSetObserver(String nodeSet) {

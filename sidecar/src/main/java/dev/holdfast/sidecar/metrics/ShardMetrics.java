@@ -1,8 +1,8 @@
 package dev.holdfast.sidecar.metrics;
 
-import dev.holdfast.redlock.election.Election;
 import dev.holdfast.redlock.election.ElectionEvent;
 import dev.holdfast.redlock.election.ElectionEvent.Reason;
+import dev.holdfast.redlock.election.InternalElection;
 import dev.holdfast.redlock.election.Leadership;
 import dev.holdfast.redlock.election.Participation;
 import dev.holdfast.redlock.election.Shards;
@@ -43,7 +43,7 @@ final class ShardMetrics {
                 "holdfast_shard_held",
                 "Whether this pod owns the shard now: 1 or 0",
                 callback -> locks.forEach(lock -> {
-                    List<Election> elections = lock.elections();
+                    List<InternalElection> elections = lock.elections();
                     for (int shard = 0; shard < elections.size(); shard++) {
                         boolean owns = elections.get(shard).leadership() instanceof Leadership.Leading;
                         callback.call(owns ? 1 : 0, lock.lock(), Integer.toString(shard));

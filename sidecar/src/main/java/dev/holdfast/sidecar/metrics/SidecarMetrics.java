@@ -1,9 +1,9 @@
 package dev.holdfast.sidecar.metrics;
 
+import dev.holdfast.redlock.InternalObserver;
+import dev.holdfast.redlock.InternalRedlock;
 import dev.holdfast.redlock.NodeStatus;
-import dev.holdfast.redlock.Redlock;
-import dev.holdfast.redlock.RedlockObserver;
-import dev.holdfast.redlock.election.Election;
+import dev.holdfast.redlock.election.InternalElection;
 import dev.holdfast.redlock.election.Shards;
 import dev.holdfast.sidecar.mutex.KeyLease;
 import dev.holdfast.sidecar.mutex.KeyLease.EndReason;
@@ -29,7 +29,7 @@ public final class SidecarMetrics {
     private final LeaseMetrics leaseMetrics;
     private final ElectionMetrics electionMetrics;
     private final ShardMetrics shardMetrics;
-    private final Map<String, Redlock> enginesByNodeSetName = new ConcurrentHashMap<>();
+    private final Map<String, InternalRedlock> enginesByNodeSetName = new ConcurrentHashMap<>();
 
     /**
      * Registers the metrics of the process and the Redis nodes.
@@ -112,7 +112,7 @@ public final class SidecarMetrics {
     }
 
     /** Adds an election. Call it before the election starts, or the metrics miss its first transitions. */
-    public void add(Election election) {
+    public void add(InternalElection election) {
         leaseMetrics.initLockSeries(election.lock());
         electionMetrics.add(election);
     }
@@ -144,12 +144,12 @@ public final class SidecarMetrics {
     }
 
     /** Creates the observer that records the metrics of a node set with {@code size} Redis nodes. */
-    public RedlockObserver createObserver(String nodeSet, int size) {
+    public InternalObserver createObserver(String nodeSet, int size) {
         return leaseMetrics.createObserver(nodeSet, size);
     }
 
     /** Adds a node set, so that the state of each of its Redis nodes is exported. */
-    public void add(String nodeSet, Redlock redlock) {
+    public void add(String nodeSet, InternalRedlock redlock) {
         enginesByNodeSetName.put(nodeSet, redlock);
     }
 

@@ -2,11 +2,11 @@ package dev.holdfast.sidecar.mutex;
 
 import dev.holdfast.redlock.Acquisition;
 import dev.holdfast.redlock.Contender;
-import dev.holdfast.redlock.Lease;
+import dev.holdfast.redlock.InternalLease;
+import dev.holdfast.redlock.InternalRedlock;
 import dev.holdfast.redlock.Lease.Departure;
 import dev.holdfast.redlock.LeaseEvent;
 import dev.holdfast.redlock.Lock;
-import dev.holdfast.redlock.Redlock;
 import dev.holdfast.sidecar.mutex.Mutex.Outcome;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -26,7 +26,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class GroupAcquisition {
 
-    private final Redlock redlock;
+    private final InternalRedlock redlock;
     private final KeyLeaseRegistry keyLeaseRegistry;
     private final BiFunction<Key, Contender.Listener, KeyWait> newKeyWait;
     private final List<KeyAcquisition> keyAcquisitions = new ArrayList<>();
@@ -42,7 +42,7 @@ final class GroupAcquisition {
 
     /** Registers the lease of one key, after all keys of the group have been acquired. */
     interface LeaseRegistrar {
-        KeyLease register(Key key, KeyResumeState.GroupRef group, Lease lease);
+        KeyLease register(Key key, KeyResumeState.GroupRef group, InternalLease lease);
     }
 
     /**
@@ -51,7 +51,7 @@ final class GroupAcquisition {
      * @param locks the engine lock of each key, in the order of {@link KeyGroup#inAcquisitionOrder}
      */
     GroupAcquisition(
-            Redlock redlock,
+            InternalRedlock redlock,
             KeyLeaseRegistry keyLeaseRegistry,
             SequencedMap<Key, Lock> locks,
             BiFunction<Key, Contender.Listener, KeyWait> newKeyWait,
@@ -98,7 +98,7 @@ final class GroupAcquisition {
 
     private void onResult(KeyAcquisition keyAcquisition, Acquisition acquisition) {
         currentWait = null;
-        if (!(acquisition instanceof Acquisition.Acquired(var lease))) {
+        if (!(acquisition instanceof Acquisition.Acquired(InternalLease lease))) {
             failAcquisition(keyAcquisition, acquisition);
         } else if (isFinished) {
             lease.release("", Departure.UNREPORTED);
@@ -187,7 +187,7 @@ final class GroupAcquisition {
         private final int index;
         private final Key key;
         private final Lock lock;
-        private @Nullable Lease engineLease;
+        private @Nullable InternalLease engineLease;
         private @Nullable KeyLease keyLease;
 
         KeyAcquisition(int index, Key key, Lock lock) {

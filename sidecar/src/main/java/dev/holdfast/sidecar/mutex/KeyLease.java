@@ -2,7 +2,7 @@ package dev.holdfast.sidecar.mutex;
 
 import dev.holdfast.contract.DurationText;
 import dev.holdfast.redlock.Environment;
-import dev.holdfast.redlock.Lease;
+import dev.holdfast.redlock.InternalLease;
 import dev.holdfast.redlock.Lease.Departure;
 import dev.holdfast.redlock.Lease.Renewal;
 import dev.holdfast.redlock.LeaseEvent;
@@ -33,7 +33,7 @@ import org.jspecify.annotations.Nullable;
  * wait for the lease to expire.
  *
  * <p>A <em>pinned</em> key is for work that cannot be told to stop, as with ShedLock and Dapr. Its deadline may be far
- * away, and the Redis nodes refuse the key until then even if this process fails; see {@link Lease#pin}. It grants no
+ * away, and the Redis nodes refuse the key until then even if this process fails; see {@link InternalLease#pin}. It grants no
  * validity that a hand-over would wait for, so only a release, a limit, or proof that the caller has died may end it.
  *
  * <p>Each change is saved as {@link KeyResumeState} before a response reports it, so that the next sidecar process can resume
@@ -63,7 +63,7 @@ public final class KeyLease implements Grant {
     private volatile AcquireOptions options;
     private final Caller caller;
     private final Optional<KeyResumeState.GroupRef> group;
-    private final Lease lease;
+    private final InternalLease lease;
     private final Supplier<Duration> maxLeaseDuration;
     private volatile Optional<Duration> maxHold;
     private final Instant acquiredAt;
@@ -108,7 +108,7 @@ public final class KeyLease implements Grant {
             Supplier<Duration> maxLeaseDuration,
             Key key,
             KeyResumeState state,
-            Lease lease,
+            InternalLease lease,
             KeyLeaseRegistry keyLeaseRegistry) {
         this.maxLeaseDuration = maxLeaseDuration;
         this.maxHold = lock.maxHold();

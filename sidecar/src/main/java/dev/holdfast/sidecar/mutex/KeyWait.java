@@ -3,9 +3,10 @@ package dev.holdfast.sidecar.mutex;
 import dev.holdfast.redlock.Acquisition;
 import dev.holdfast.redlock.Acquisition.Holder;
 import dev.holdfast.redlock.Contender;
+import dev.holdfast.redlock.InternalContender;
+import dev.holdfast.redlock.InternalRedlock;
 import dev.holdfast.redlock.LeaseEvent;
 import dev.holdfast.redlock.Lock;
-import dev.holdfast.redlock.Redlock;
 import dev.holdfast.redlock.Tick;
 import java.time.Duration;
 import java.util.Objects;
@@ -19,7 +20,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class KeyWait implements Contender.Listener {
 
-    private final Redlock redlock;
+    private final InternalRedlock redlock;
     private final WaitingCalls waitingCalls;
     private final Key key;
     private final Supplier<Lock> currentLock;
@@ -34,7 +35,7 @@ final class KeyWait implements Contender.Listener {
 
     private boolean isWaiting; // Only the listener's methods, which run one at a time, use it.
 
-    private record Started(Lock lock, Contender contender) {}
+    private record Started(Lock lock, InternalContender contender) {}
 
     /**
      * When a request arrived, and how long it may wait. All keys of a request share that time.
@@ -55,7 +56,7 @@ final class KeyWait implements Contender.Listener {
      * @param currentLock returns the key's engine lock with the latest settings
      */
     KeyWait(
-            Redlock redlock,
+            InternalRedlock redlock,
             WaitingCalls waitingCalls,
             Key key,
             Supplier<Lock> currentLock,
@@ -74,7 +75,8 @@ final class KeyWait implements Contender.Listener {
         long elapsedNanos = redlock.now().leastSince(timing.startedAt());
         // The engine treats a negative wait as no wait.
         Duration left = timing.isTryLock() ? timing.timeout() : timing.timeout().minusNanos(elapsedNanos);
-        Contender contender = redlock.contend(lock, left, timing.waitedBefore().plusNanos(elapsedNanos), this);
+        InternalContender contender =
+                redlock.contend(lock, left, timing.waitedBefore().plusNanos(elapsedNanos), this);
         started = new Started(lock, contender);
         if (isWithdrawn) {
             contender.withdraw();

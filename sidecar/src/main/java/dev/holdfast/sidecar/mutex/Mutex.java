@@ -2,12 +2,13 @@ package dev.holdfast.sidecar.mutex;
 
 import dev.holdfast.redlock.Acquisition;
 import dev.holdfast.redlock.Contender;
-import dev.holdfast.redlock.Lease;
+import dev.holdfast.redlock.InternalContender;
+import dev.holdfast.redlock.InternalLease;
+import dev.holdfast.redlock.InternalRedlock;
 import dev.holdfast.redlock.Lease.Renewal;
 import dev.holdfast.redlock.LeaseEvent;
 import dev.holdfast.redlock.Lock;
 import dev.holdfast.redlock.NodeStatus;
-import dev.holdfast.redlock.Redlock;
 import dev.holdfast.redlock.Redlock.Inspection;
 import dev.holdfast.redlock.SavedLeases;
 import dev.holdfast.redlock.Tick;
@@ -36,7 +37,7 @@ public final class Mutex {
 
     private static final Logger log = LoggerFactory.getLogger("mutex");
 
-    private final Redlock redlock;
+    private final InternalRedlock redlock;
     private volatile Lock lock;
     private volatile boolean settingsChangedSinceStart;
     private final KeyLeaseRegistry keyLeaseRegistry;
@@ -50,7 +51,7 @@ public final class Mutex {
      * @param maxLeaseDuration the {@code maxLeaseDuration} of the lock, or else of the node set
      * @throws IllegalArgumentException if the lock's durations do not fit each other or the node set
      */
-    public Mutex(Redlock redlock, Lock lock, KeyLeaseRegistry keyLeaseRegistry, Duration maxLeaseDuration) {
+    public Mutex(InternalRedlock redlock, Lock lock, KeyLeaseRegistry keyLeaseRegistry, Duration maxLeaseDuration) {
         redlock.check(lock);
         this.maxLeaseDuration = maxLeaseDuration;
         this.redlock = redlock;
@@ -218,7 +219,7 @@ public final class Mutex {
         int maxHolders = options.isPinned() ? 1 : Lock.MOST_HOLDERS;
         KeyWait wait = newKeyWait(key, request, now(), maxHolders, new AcquisitionListener(acquisition -> {
             decided.set(true);
-            if (acquisition instanceof Acquisition.Acquired(var lease)) {
+            if (acquisition instanceof Acquisition.Acquired(InternalLease lease)) {
                 KeyLease held = registerLease(key, request, Optional.empty(), lease);
                 if (held.isPinned()) {
                     held.writePin().thenAccept(renewal -> completePinning(held, renewal, result));
@@ -294,7 +295,8 @@ public final class Mutex {
     }
 
     /** Wraps a newly acquired engine lease, saves and registers it, and starts its deadline timer. */
-    private KeyLease registerLease(Key key, KeyRequest request, Optional<KeyResumeState.GroupRef> group, Lease lease) {
+    private KeyLease registerLease(
+            Key key, KeyRequest request, Optional<KeyResumeState.GroupRef> group, InternalLease lease) {
         KeyResumeState state =
                 keyLeaseRegistry.newResumeState(request.options(), request.caller(), leaseDurationOf(request), group);
         KeyLease held = new KeyLease(lock, this::maxLeaseDuration, key, state, lease, keyLeaseRegistry);
@@ -353,9 +355,9 @@ public final class Mutex {
         try {
             Key key = Key.fromEncoded(encodedKey);
             KeyResumeState state = KeyResumeState.parse(saved.note());
-            Contender contender = redlock.resume(
+            InternalContender contender = redlock.resume(
                     engineLockFor(key, saved.leaseDuration()), saved.slot(), new AcquisitionListener(result -> {
-                        if (!(result instanceof Acquisition.Acquired(var lease))) {
+                        if (!(result instanceof Acquisition.Acquired(InternalLease lease))) {
                             keyLeaseRegistry.releasePermit();
                             resumed.complete(false);
                             return null;

@@ -2,8 +2,8 @@ package dev.holdfast.sidecar.pod;
 
 import dev.holdfast.redlock.Environment;
 import dev.holdfast.redlock.Standing;
-import dev.holdfast.redlock.election.Election;
 import dev.holdfast.redlock.election.ElectionEvent;
+import dev.holdfast.redlock.election.InternalElection;
 import dev.holdfast.sidecar.kubernetes.OwnPod;
 import dev.holdfast.sidecar.workers.WorkerCoordinator;
 import java.nio.file.Path;
@@ -21,14 +21,14 @@ record StartAlways() implements StartPolicy {
     public PodWatch startPodWatch(
             Environment environment,
             OwnPod pod,
-            List<Election> leaders,
+            List<InternalElection> leaders,
             Consumer<Standing> onPriority,
             Optional<Path> restartRequestMarkerFile) {
         if (leaders.isEmpty()) {
             return new PodWatch() {};
         }
         PodPriorityWatch podPriorityWatch =
-                new PodPriorityWatch(environment, pod, onPriority, () -> leaders.forEach(Election::giveWay));
+                new PodPriorityWatch(environment, pod, onPriority, () -> leaders.forEach(InternalElection::giveWay));
         leaders.forEach(election -> election.observe(event -> {
             if (event instanceof ElectionEvent.Acquired || event instanceof ElectionEvent.Lost) {
                 podPriorityWatch.onLockHeldChanged(event instanceof ElectionEvent.Acquired);
@@ -38,10 +38,10 @@ record StartAlways() implements StartPolicy {
     }
 
     @Override
-    public void enforceLockAcquisitionOrder(List<Election> leaders) {}
+    public void enforceLockAcquisitionOrder(List<InternalElection> leaders) {}
 
     @Override
-    public List<Election> locksRequiredForStartup(List<Election> leaders) {
+    public List<InternalElection> locksRequiredForStartup(List<InternalElection> leaders) {
         return List.of();
     }
 

@@ -4,7 +4,7 @@ import dev.holdfast.contract.SidecarVariables;
 import dev.holdfast.contract.Start;
 import dev.holdfast.redlock.Environment;
 import dev.holdfast.redlock.Standing;
-import dev.holdfast.redlock.election.Election;
+import dev.holdfast.redlock.election.InternalElection;
 import dev.holdfast.sidecar.kubernetes.OwnPod;
 import dev.holdfast.sidecar.workers.WorkerCoordinator;
 import java.nio.file.Path;
@@ -50,15 +50,15 @@ public sealed interface StartPolicy permits StartAlways, StartWhenHeld {
     PodWatch startPodWatch(
             Environment environment,
             OwnPod pod,
-            List<Election> leaders,
+            List<InternalElection> leaders,
             Consumer<Standing> onPriority,
             Optional<Path> restartRequestMarkerFile);
 
     /** Sets the order in which the pod acquires its Leader locks, if it needs one. Call it before the elections start. */
-    void enforceLockAcquisitionOrder(List<Election> leaders);
+    void enforceLockAcquisitionOrder(List<InternalElection> leaders);
 
     /** The locks that the pod must hold before its startup probe passes. */
-    List<Election> locksRequiredForStartup(List<Election> leaders);
+    List<InternalElection> locksRequiredForStartup(List<InternalElection> leaders);
 
     /**
      * Returns why the startup probe must fail regardless of the locks that the pod holds; empty if there is no such

@@ -2,9 +2,9 @@ package dev.holdfast.sidecar.pod;
 
 import dev.holdfast.redlock.Environment;
 import dev.holdfast.redlock.Standing;
-import dev.holdfast.redlock.election.Election;
 import dev.holdfast.redlock.election.Election.Condition;
 import dev.holdfast.redlock.election.ElectionEvent;
+import dev.holdfast.redlock.election.InternalElection;
 import dev.holdfast.redlock.election.Leadership;
 import dev.holdfast.sidecar.kubernetes.OwnPod;
 import dev.holdfast.sidecar.workers.WorkerCoordinator;
@@ -33,7 +33,7 @@ record StartWhenHeld(boolean stopsContainersOnLockLoss, boolean wasApplicationSt
     public PodWatch startPodWatch(
             Environment environment,
             OwnPod pod,
-            List<Election> leaders,
+            List<InternalElection> leaders,
             Consumer<Standing> onPriority,
             Optional<Path> restartRequestMarkerFile) {
         return restartRequestMarkerFile
@@ -51,11 +51,12 @@ record StartWhenHeld(boolean stopsContainersOnLockLoss, boolean wasApplicationSt
      * prevents a deadlock between two pods.
      */
     @Override
-    public void enforceLockAcquisitionOrder(List<Election> leaders) {
-        List<Election> ordered =
-                leaders.stream().sorted(Comparator.comparing(Election::lock)).toList();
+    public void enforceLockAcquisitionOrder(List<InternalElection> leaders) {
+        List<InternalElection> ordered = leaders.stream()
+                .sorted(Comparator.comparing(InternalElection::lock))
+                .toList();
         for (int i = 0; i + 1 < ordered.size(); i++) {
-            Election next = ordered.get(i + 1);
+            InternalElection next = ordered.get(i + 1);
             // Check the current state, because a resumed lock is already held before its event is delivered.
             next.allow(Condition.IN_ORDER, ordered.get(i).leadership() instanceof Leadership.Leading);
             // Losing a lock hands over the next lock in the order. That lock's own event then does the same for the one
@@ -71,7 +72,7 @@ record StartWhenHeld(boolean stopsContainersOnLockLoss, boolean wasApplicationSt
     }
 
     @Override
-    public List<Election> locksRequiredForStartup(List<Election> leaders) {
+    public List<InternalElection> locksRequiredForStartup(List<InternalElection> leaders) {
         return leaders;
     }
 

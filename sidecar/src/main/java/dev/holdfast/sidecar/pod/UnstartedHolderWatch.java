@@ -3,7 +3,7 @@ package dev.holdfast.sidecar.pod;
 import dev.holdfast.redlock.Environment;
 import dev.holdfast.redlock.Standing;
 import dev.holdfast.redlock.Tick;
-import dev.holdfast.redlock.election.Election;
+import dev.holdfast.redlock.election.InternalElection;
 import dev.holdfast.redlock.election.Leadership;
 import dev.holdfast.sidecar.kubernetes.ContainersPhase;
 import dev.holdfast.sidecar.kubernetes.OwnPod;
@@ -104,7 +104,7 @@ final class UnstartedHolderWatch implements PodWatch {
      *
      * @param onPriority sets the pod's priority for all of the locks
      */
-    record ElectionPodLocks(List<Election> elections, Consumer<Standing> onPriority) implements PodLocks {
+    record ElectionPodLocks(List<InternalElection> elections, Consumer<Standing> onPriority) implements PodLocks {
 
         @Override
         public boolean isAnyHeld() {

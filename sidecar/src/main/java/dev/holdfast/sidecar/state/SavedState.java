@@ -1,6 +1,6 @@
 package dev.holdfast.sidecar.state;
 
-import dev.holdfast.redlock.Redlock;
+import dev.holdfast.redlock.InternalRedlock;
 import dev.holdfast.redlock.SavedLeases;
 import dev.holdfast.sidecar.config.SidecarConfig;
 import java.nio.file.Path;
@@ -25,7 +25,7 @@ public final class SavedState {
     private final Optional<Path> volumeDirectory;
     private final Optional<SharedMemoryFiles> sharedMemoryFiles;
     private final Optional<SavedLeases> savedLeases;
-    private final List<Redlock> engines = new CopyOnWriteArrayList<>();
+    private final List<InternalRedlock> engines = new CopyOnWriteArrayList<>();
 
     /**
      * A summary of the leases that this process has resumed from the previous one.
@@ -91,7 +91,7 @@ public final class SavedState {
     }
 
     /** Makes a node set's engine save its leases. Call it before the engine starts. */
-    public void enableSaving(Redlock engine, String nodeSetUid) {
+    public void enableSaving(InternalRedlock engine, String nodeSetUid) {
         savedLeases.ifPresent(leases -> engines.add(engine.keepIn(leases, nodeSetUid)));
     }
 
@@ -105,13 +105,13 @@ public final class SavedState {
      */
     public boolean resume(Supplier<ResumedLeases> resumeLocks) {
         int found = 0;
-        for (Redlock engine : engines) {
+        for (InternalRedlock engine : engines) {
             found += engine.saved().size();
         }
         if (found > 0) {
             logResumed(resumeLocks.get(), found);
         }
-        engines.forEach(Redlock::dropSaved);
+        engines.forEach(InternalRedlock::dropSaved);
         return found > 0;
     }
 
@@ -135,6 +135,6 @@ public final class SavedState {
      * half a second.
      */
     public void renewAllLeases() {
-        engines.stream().map(Redlock::renewAll).toList().forEach(CompletableFuture::join);
+        engines.stream().map(InternalRedlock::renewAll).toList().forEach(CompletableFuture::join);
     }
 }

@@ -4,9 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import dev.holdfast.redlock.Acquisition;
+import dev.holdfast.redlock.InternalRedlock;
 import dev.holdfast.redlock.Lease;
 import dev.holdfast.redlock.Lock;
-import dev.holdfast.redlock.Redlock;
 import dev.holdfast.redlock.redis.RedisCluster;
 import io.vertx.core.json.JsonObject;
 import java.io.BufferedInputStream;
@@ -89,7 +89,7 @@ class FullLoadTest {
     void keysWithTheMostHoldersFitToo(@TempDir Path directory) throws Exception {
         int fullKeys = 60; // More than a sidecar watches all slots of.
         try (RedisCluster cluster = new RedisCluster(3, LEASE);
-                Redlock other = cluster.client("pod-b")) {
+                InternalRedlock other = cluster.client("pod-b")) {
             Files.writeString(
                     Files.createDirectory(directory.resolve("locks")).resolve("orders.json"),
                     SidecarProcess.config(

@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import dev.holdfast.redlock.Acquisition;
+import dev.holdfast.redlock.InternalRedlock;
 import dev.holdfast.redlock.Lock;
-import dev.holdfast.redlock.Redlock;
 import dev.holdfast.redlock.redis.FaultProxy;
 import dev.holdfast.redlock.redis.NodeSet;
 import dev.holdfast.redlock.redis.RedisCluster;
@@ -213,7 +213,7 @@ class ReplacedSidecarTest {
 
         sidecar.signal("TERM");
 
-        try (Redlock next = cluster.client("shop-1")) {
+        try (InternalRedlock next = cluster.client("shop-1")) {
             assertThat(next.acquire(Lock.named("payments", PATIENCE), PATIENCE))
                     .isInstanceOf(Acquisition.Acquired.class);
         }
@@ -241,7 +241,7 @@ class ReplacedSidecarTest {
 
         sidecar.signal("TERM");
 
-        try (Redlock next = cluster.client("shop-1")) {
+        try (InternalRedlock next = cluster.client("shop-1")) {
             Lock key = Lock.key("orders/task", lease);
             if (!situation.equals("deleted") && !situation.equals("finished")) {
                 assertThat(next.acquire(key, lease.multipliedBy(3))).isInstanceOf(Acquisition.HeldByAnother.class);
@@ -274,7 +274,7 @@ class ReplacedSidecarTest {
 
         sidecar.kill();
 
-        try (Redlock next = cluster.client("shop-1")) {
+        try (InternalRedlock next = cluster.client("shop-1")) {
             assertThat(next.acquire(Lock.named("payments", PATIENCE), PATIENCE.dividedBy(2)))
                     .isInstanceOf(Acquisition.Acquired.class);
         }

@@ -6,6 +6,7 @@ import static org.awaitility.Awaitility.await;
 import com.sun.net.httpserver.HttpServer;
 import dev.holdfast.redlock.Acquisition;
 import dev.holdfast.redlock.FileDamage;
+import dev.holdfast.redlock.InternalRedlock;
 import dev.holdfast.redlock.Lock;
 import dev.holdfast.redlock.Redlock;
 import dev.holdfast.redlock.redis.FaultProxy;
@@ -167,7 +168,7 @@ class ResumeTest {
         String request = "{\"autoRenew\":true,\"requestId\":\"r-1\"}";
         JsonObject key = answer(201, sidecar.acquireAsync("key", request));
         sidecar.kill();
-        try (Redlock other = cluster.client("pod-b")) {
+        try (InternalRedlock other = cluster.client("pod-b")) {
             assertThat(tokenOf(other.acquire(Lock.named("payments", LEASE), PATIENCE)))
                     .isGreaterThan(token);
             assertThat(tokenOf(other.acquire(Lock.key("orders/key", LEASE), PATIENCE)))
@@ -196,7 +197,7 @@ class ResumeTest {
         answer(503, sidecar.send("DELETE", "/v1/leases/" + id + "?keepFor=1h", ""));
         sidecar.kill();
         proxies.forEach(FaultProxy::heal);
-        try (Redlock other = cluster.client("pod-b")) {
+        try (InternalRedlock other = cluster.client("pod-b")) {
             Lock job = Lock.key("orders/job", LEASE);
             assertThat(other.inspect(job, 0).get()).isInstanceOf(Redlock.Inspection.HeldBy.class);
 
@@ -305,7 +306,7 @@ class ResumeTest {
         Path file = state.resolve(".holdfast-pod-a");
         byte[] copy = Files.readAllBytes(file);
         assertThat(sidecar.releaseAsync(released).get().statusCode()).isEqualTo(204);
-        try (Redlock other = cluster.client("pod-b")) {
+        try (InternalRedlock other = cluster.client("pod-b")) {
             tokenOf(other.acquire(Lock.key("orders/key", LEASE), PATIENCE));
 
             damage.applyTo(file, copy);

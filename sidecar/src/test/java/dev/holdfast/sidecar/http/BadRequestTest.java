@@ -6,10 +6,10 @@ import static java.time.Duration.ofSeconds;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import dev.holdfast.redlock.InternalRedlock;
 import dev.holdfast.redlock.Lock;
-import dev.holdfast.redlock.Redlock;
 import dev.holdfast.redlock.SystemEnvironment;
-import dev.holdfast.redlock.election.Election;
+import dev.holdfast.redlock.election.InternalElection;
 import dev.holdfast.redlock.election.Shards;
 import dev.holdfast.redlock.redis.RedisCluster;
 import dev.holdfast.sidecar.mutex.KeyLeaseRegistry;
@@ -55,7 +55,7 @@ class BadRequestTest {
     @BeforeAll
     void start() throws Exception {
         cluster = new RedisCluster(1, ofSeconds(2));
-        Redlock redlock = cluster.client("pod-a");
+        InternalRedlock redlock = cluster.client("pod-a");
         // These locks allow longer leases than their node set does, so that the engine has a reason to refuse.
         List<Mutex> mutexes = List.of(
                         Lock.named("orders", ofSeconds(2)),
@@ -67,7 +67,7 @@ class BadRequestTest {
         port = portOf(new ApiServer(
                         vertx,
                         "pod-a",
-                        List.of(new Election(redlock, Lock.named("payments", ofSeconds(2)))),
+                        List.of(new InternalElection(redlock, Lock.named("payments", ofSeconds(2)))),
                         mutexes,
                         List.of(new Shards(redlock, Lock.named("jobs", ofSeconds(2)), 4, "", system)),
                         keyLeaseRegistry,
@@ -167,7 +167,7 @@ class BadRequestTest {
 
     @Test
     void startupProbeWithAnInvalidQueryIsRefused() throws Exception {
-        Election neverHeld = new Election(cluster.client("pod-b"), Lock.named("reports", ofSeconds(2)));
+        InternalElection neverHeld = new InternalElection(cluster.client("pod-b"), Lock.named("reports", ofSeconds(2)));
         int healthPort = portOf(new HealthServer(vertx, List.of(neverHeld), () -> "").listen("127.0.0.1", 0));
 
         Response response = send(healthPort, "GET /startupz?wait=%", "", "");

@@ -5,9 +5,9 @@ import static org.awaitility.Awaitility.await;
 
 import dev.holdfast.kit.FreePorts;
 import dev.holdfast.redlock.Acquisition;
+import dev.holdfast.redlock.InternalRedlock;
 import dev.holdfast.redlock.LeaseTiming;
 import dev.holdfast.redlock.Lock;
-import dev.holdfast.redlock.Redlock;
 import dev.holdfast.redlock.SystemEnvironment;
 import dev.holdfast.sidecar.http.ApiServer.WorkerSettings;
 import dev.holdfast.sidecar.mutex.KeyLeaseRegistry;
@@ -91,7 +91,7 @@ class DaprRoutesTest extends TwoPods {
     /** A call that waited would outlast the lease of this holder, and succeed. */
     @Test
     void callDoesNotWaitForAHolderThatHasDied() throws Exception {
-        try (Redlock dying = pods.cluster.client("pod-d")) {
+        try (InternalRedlock dying = pods.cluster.client("pod-d")) {
             assertThat(dying.acquire(Lock.key("orders/dead", ApiFixture.LEASE), Duration.ofSeconds(10)))
                     .isInstanceOf(Acquisition.Acquired.class);
         }
@@ -104,7 +104,7 @@ class DaprRoutesTest extends TwoPods {
 
     @Test
     void singleCallSucceedsAfterTheLeaseOfAHolderThatHasDied() throws Exception {
-        try (Redlock dying = pods.cluster.client("pod-d")) {
+        try (InternalRedlock dying = pods.cluster.client("pod-d")) {
             assertThat(dying.acquire(Lock.key("orders/long-dead", ApiFixture.LEASE), Duration.ofSeconds(10)))
                     .isInstanceOf(Acquisition.Acquired.class);
         }
@@ -117,7 +117,7 @@ class DaprRoutesTest extends TwoPods {
     @Test
     void oneOfSimultaneousCallsSucceeds() throws Exception {
         int portOfC = FreePorts.pair();
-        try (Redlock redlock = pods.cluster.client("pod-c");
+        try (InternalRedlock redlock = pods.cluster.client("pod-c");
                 KeyLeaseRegistry keyLeaseRegistry =
                         new KeyLeaseRegistry(new SystemEnvironment(), Clock.systemUTC(), (_, _) -> {})) {
             Mutex orders =

@@ -3,8 +3,8 @@ package dev.holdfast.sidecar.http;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.redlock.Lock;
-import dev.holdfast.redlock.election.Election;
 import dev.holdfast.redlock.election.ElectionEvent;
+import dev.holdfast.redlock.election.InternalElection;
 import dev.holdfast.redlock.election.Leadership;
 import dev.holdfast.redlock.redis.RedisCluster;
 import io.vertx.core.Vertx;
@@ -41,7 +41,7 @@ class HealthServerTest {
         vertx.close().toCompletionStage().toCompletableFuture().get(10, TimeUnit.SECONDS);
     }
 
-    private int serve(List<Election> awaited) throws Exception {
+    private int serve(List<InternalElection> awaited) throws Exception {
         return new HealthServer(vertx, awaited, () -> "")
                 .listen("127.0.0.1", 0)
                 .toCompletionStage()
@@ -73,7 +73,8 @@ class HealthServerTest {
     void openConnectionsDoNotBlockProbes(String said) throws Exception {
         List<Socket> open = new ArrayList<>();
         try (RedisCluster cluster = new RedisCluster(1, Duration.ofSeconds(2));
-                Election never = new Election(cluster.client("pod-a"), Lock.named("payments", Duration.ofSeconds(2)))) {
+                InternalElection never =
+                        new InternalElection(cluster.client("pod-a"), Lock.named("payments", Duration.ofSeconds(2)))) {
             int port = serve(List.of(never));
             for (int i = 0; i < 600; i++) {
                 Socket socket = new Socket(InetAddress.getLoopbackAddress(), port);
@@ -94,8 +95,8 @@ class HealthServerTest {
     void waitingStartupProbeSucceedsWhenTheLockIsHeld() throws Exception {
         Lock lock = Lock.named("payments", Duration.ofSeconds(2));
         try (RedisCluster cluster = new RedisCluster(3, Duration.ofSeconds(2));
-                Election before = new Election(cluster.client("pod-a"), lock);
-                Election election = new Election(cluster.client("pod-b"), lock)) {
+                InternalElection before = new InternalElection(cluster.client("pod-a"), lock);
+                InternalElection election = new InternalElection(cluster.client("pod-b"), lock)) {
             before.start();
             Awaitility.await().until(() -> before.leadership() instanceof Leadership.Leading);
             int port = serve(List.of(election));
@@ -117,7 +118,7 @@ class HealthServerTest {
     void startupProbePromisesTheLock() throws Exception {
         Lock lock = Lock.named("payments", Duration.ofSeconds(2));
         try (RedisCluster cluster = new RedisCluster(1, Duration.ofSeconds(2));
-                Election election = new Election(cluster.client("pod-a"), lock)) {
+                InternalElection election = new InternalElection(cluster.client("pod-a"), lock)) {
             CompletableFuture<Duration> promised = new CompletableFuture<>();
             election.observe(event -> {
                 if (event instanceof ElectionEvent.HandingOver handingOver) {

@@ -6,12 +6,13 @@ import static org.awaitility.Awaitility.await;
 
 import dev.holdfast.kit.FreePorts;
 import dev.holdfast.redlock.Environment;
+import dev.holdfast.redlock.InternalRedlock;
 import dev.holdfast.redlock.LeaseTiming;
 import dev.holdfast.redlock.Lock;
-import dev.holdfast.redlock.Redlock;
 import dev.holdfast.redlock.RedlockObserver;
 import dev.holdfast.redlock.SystemEnvironment;
 import dev.holdfast.redlock.Tick;
+import dev.holdfast.redlock.redis.RedisEngines;
 import dev.holdfast.sidecar.http.ApiServer.WorkerSettings;
 import dev.holdfast.sidecar.mutex.KeyLeaseRegistry;
 import dev.holdfast.sidecar.mutex.Mutex;
@@ -24,6 +25,7 @@ import java.nio.charset.StandardCharsets;
 import java.time.Clock;
 import java.time.Duration;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
@@ -103,8 +105,9 @@ class MutexRoutesTest extends TwoPods {
                             && !held.get().heldLeases().isEmpty();
                     return Tick.of(system.now().monotonic() + frozen.addAndGet(isAnswer ? 200_000_000 : 0));
                 });
-        try (Redlock redlock =
-                pods.cluster.set().open("pod-c", freezing, RedlockObserver.NONE).start()) {
+        try (InternalRedlock redlock = RedisEngines.open(
+                        pods.cluster.set(), Optional.empty(), "pod-c", freezing, RedlockObserver.NONE)
+                .start()) {
             KeyLeaseRegistry keyLeaseRegistry = new KeyLeaseRegistry(freezing, Clock.systemUTC(), (_, _) -> {});
             held.set(keyLeaseRegistry);
             Mutex orders =

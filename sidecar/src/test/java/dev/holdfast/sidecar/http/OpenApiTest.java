@@ -5,7 +5,7 @@ import static org.awaitility.Awaitility.await;
 
 import dev.holdfast.kit.FreePorts;
 import dev.holdfast.redlock.Lock;
-import dev.holdfast.redlock.election.Election;
+import dev.holdfast.redlock.election.InternalElection;
 import dev.holdfast.sidecar.http.ApiServer.WorkerSettings;
 import dev.holdfast.sidecar.workers.WorkerCoordinator;
 import io.vertx.core.json.JsonObject;
@@ -395,7 +395,8 @@ class OpenApiTest {
     /** Connects the maximum number of workers to a server that admits so many streams, and polls as one more. */
     private void workers() throws Exception {
         int port = FreePorts.pair();
-        Election unstarted = new Election(pods.cluster.client("pod-c"), Lock.named("payments", ApiFixture.LEASE));
+        InternalElection unstarted =
+                new InternalElection(pods.cluster.client("pod-c"), Lock.named("payments", ApiFixture.LEASE));
         new ApiServer(
                         pods.vertx,
                         "pod-c",

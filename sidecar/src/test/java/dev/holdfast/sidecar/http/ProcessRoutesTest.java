@@ -7,7 +7,7 @@ import static org.awaitility.Awaitility.await;
 import dev.holdfast.kit.FreePorts;
 import dev.holdfast.redlock.Lock;
 import dev.holdfast.redlock.election.ActiveTerm;
-import dev.holdfast.redlock.election.Election;
+import dev.holdfast.redlock.election.InternalElection;
 import dev.holdfast.sidecar.http.ApiServer.WorkerSettings;
 import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
@@ -51,13 +51,13 @@ class ProcessRoutesTest {
         final int port = FreePorts.pair();
         final String first = "lock-" + ++locks;
         final String second = "lock-" + ++locks;
-        final List<Election> elections;
+        final List<InternalElection> elections;
         final ApiServer api;
 
         Pod(Duration lease) throws Exception {
             var engine = pods.cluster.client("pod-c");
             elections = Stream.of(first, second)
-                    .map(name -> new Election(engine, Lock.named(name, lease)))
+                    .map(name -> new InternalElection(engine, Lock.named(name, lease)))
                     .toList();
             api = new ApiServer(
                     pods.vertx,
@@ -68,7 +68,7 @@ class ProcessRoutesTest {
                     pods.keyLeaseRegistry,
                     WorkerSettings.DEFAULT);
             api.listen(port).await();
-            elections.forEach(Election::start);
+            elections.forEach(InternalElection::start);
             await().until(() -> elections.stream().allMatch(it -> it.term().isPresent()));
         }
 
@@ -100,7 +100,7 @@ class ProcessRoutesTest {
 
         @Override
         public void close() {
-            elections.forEach(Election::close);
+            elections.forEach(InternalElection::close);
         }
     }
 

@@ -7,6 +7,7 @@ import static org.awaitility.Awaitility.await;
 import dev.holdfast.redlock.Lock;
 import dev.holdfast.redlock.election.Election;
 import dev.holdfast.redlock.election.ElectionEvent;
+import dev.holdfast.redlock.election.InternalElection;
 import dev.holdfast.redlock.election.Leadership;
 import dev.holdfast.redlock.redis.RedisCluster;
 import io.vertx.core.Vertx;
@@ -41,7 +42,7 @@ class StopOnLossGuardTest {
     private final Vertx vertx = Vertx.vertx();
     private final HttpClient client = HttpClient.newHttpClient();
     private final RedisCluster cluster;
-    private final List<Election> elections = new ArrayList<>();
+    private final List<InternalElection> elections = new ArrayList<>();
     private Path message = Path.of("");
     private int port;
 
@@ -56,7 +57,7 @@ class StopOnLossGuardTest {
 
     @AfterEach
     void stop() throws Exception {
-        elections.forEach(Election::close);
+        elections.forEach(InternalElection::close);
         cluster.close();
         client.close();
         vertx.close().toCompletionStage().toCompletableFuture().get(10, TimeUnit.SECONDS);
@@ -64,7 +65,7 @@ class StopOnLossGuardTest {
 
     @Test
     void probesFailWhileTheLeaseIsStillLongEnoughToEndTheWork() throws Exception {
-        Election election = election("payments", LEASE);
+        InternalElection election = election("payments", LEASE);
         begin(STOP_WITHIN);
 
         cluster.server(0).freeze();
@@ -92,7 +93,7 @@ class StopOnLossGuardTest {
 
     @Test
     void aHandOverWaitsUntilTheKubeletHasEndedTheWork() throws Exception {
-        Election election = election("payments", Duration.ofMinutes(1));
+        InternalElection election = election("payments", Duration.ofMinutes(1));
         CompletableFuture<Duration> promised = promiseAtHandOver(election);
         serve(Duration.ofSeconds(30));
         await().until(() -> status("/heldz") == 200);
@@ -106,8 +107,8 @@ class StopOnLossGuardTest {
     /** The application's resignation releases at once, so the pod could hold the lock again before the kubelet acts. */
     @Test
     void workThatHasLostOneLockGivesUpAllAndNeverCampaignsAgain() throws Exception {
-        Election payments = election("payments", LEASE);
-        Election reports = election("reports", LEASE);
+        InternalElection payments = election("payments", LEASE);
+        InternalElection reports = election("reports", LEASE);
         begin(STOP_WITHIN);
 
         resign(payments);
@@ -122,7 +123,7 @@ class StopOnLossGuardTest {
     /** Its image may still be on the way. Any pod can call the probe, which must not end a pod that only waits. */
     @Test
     void aPodWhoseWorkHasNotBegunCampaignsAgain() throws Exception {
-        Election election = election("payments", LEASE);
+        InternalElection election = election("payments", LEASE);
         election.allow(Election.Condition.IN_ORDER, false);
         serve(STOP_WITHIN);
         assertThat(status("/heldz")).isEqualTo(503);
@@ -136,7 +137,7 @@ class StopOnLossGuardTest {
 
     @Test
     void anOrdinaryEndLeavesNoMessage() throws Exception {
-        Election election = election("payments", LEASE);
+        InternalElection election = election("payments", LEASE);
         begin(STOP_WITHIN);
 
         election.close();
@@ -147,7 +148,7 @@ class StopOnLossGuardTest {
 
     @Test
     void aLeaseThatIsTooShortStartsNoWorkAndIsGivenBack() throws Exception {
-        Election election = election("payments", LEASE);
+        InternalElection election = election("payments", LEASE);
         CompletableFuture<Duration> promised = promiseAtHandOver(election);
         StopOnLossGuard guard = serve(LEASE);
         await().until(() -> election.leadership() instanceof Leadership.Leading);
@@ -165,8 +166,8 @@ class StopOnLossGuardTest {
                 .hasMessageContaining("set whole seconds");
     }
 
-    private Election election(String lock, Duration lease) {
-        Election election = new Election(cluster.client("pod-a"), Lock.named(lock, lease));
+    private InternalElection election(String lock, Duration lease) {
+        InternalElection election = new InternalElection(cluster.client("pod-a"), Lock.named(lock, lease));
         elections.add(election);
         return election;
     }
@@ -180,7 +181,7 @@ class StopOnLossGuardTest {
                 .toCompletableFuture()
                 .get(10, TimeUnit.SECONDS)
                 .actualPort();
-        elections.forEach(Election::start);
+        elections.forEach(InternalElection::start);
         return guard;
     }
 
@@ -190,7 +191,7 @@ class StopOnLossGuardTest {
         await().until(() -> status("/heldz") == 200);
     }
 
-    private static CompletableFuture<Duration> promiseAtHandOver(Election election) {
+    private static CompletableFuture<Duration> promiseAtHandOver(InternalElection election) {
         CompletableFuture<Duration> promised = new CompletableFuture<>();
         election.observe(event -> {
             if (event instanceof ElectionEvent.HandingOver handingOver) {
@@ -200,7 +201,7 @@ class StopOnLossGuardTest {
         return promised;
     }
 
-    private static void resign(Election election) throws Exception {
+    private static void resign(InternalElection election) throws Exception {
         long token = ((Leadership.Leading) election.leadership()).fencingToken();
         assertThat(election.resign(token, Optional.of(Duration.ZERO)).get()).isTrue();
     }

@@ -8,7 +8,7 @@ import static org.awaitility.Awaitility.await;
 import dev.holdfast.kit.FreePorts;
 import dev.holdfast.redlock.Lock;
 import dev.holdfast.redlock.Standing;
-import dev.holdfast.redlock.election.Election;
+import dev.holdfast.redlock.election.InternalElection;
 import dev.holdfast.redlock.election.Leadership;
 import dev.holdfast.redlock.election.Shards;
 import dev.holdfast.sidecar.workers.WorkerCoordinator;
@@ -58,7 +58,7 @@ class WorkerRoutesTest {
     private final class LeaderPod implements AutoCloseable {
         final int port = FreePorts.pair();
         final List<Status> statuses = new CopyOnWriteArrayList<>();
-        final Election election;
+        final InternalElection election;
         final ApiServer api;
         final HttpServer server;
         final String path;
@@ -66,7 +66,7 @@ class WorkerRoutesTest {
         volatile WorkerReport.Demand demand = WorkerReport.Demand.NONE;
 
         LeaderPod(Duration lease) throws Exception {
-            election = new Election(pods.cluster.client("pod-c"), Lock.named("lock-" + ++locks, lease));
+            election = new InternalElection(pods.cluster.client("pod-c"), Lock.named("lock-" + ++locks, lease));
             path = "/v1/locks/" + election.lock();
             var settings = new ApiServer.WorkerSettings(
                     WorkerCoordinator.LockKind.LEADER, Map.of(), () -> lacksCpu, _ -> Optional.empty(), this::onReport);
@@ -120,7 +120,7 @@ class WorkerRoutesTest {
     @Test
     void leaderSeesAStandbyOnlyWhileThatCouldWork() throws Exception {
         try (LeaderPod pod = new LeaderPod(LONG);
-                Election other = new Election(pods.cluster.client("pod-d"), pod.election.settings())) {
+                InternalElection other = new InternalElection(pods.cluster.client("pod-d"), pod.election.settings())) {
             pod.worker("a").lead();
             Callable<Boolean> hasStandby = () -> pod.withoutId("/standby").getBoolean("hasStandby");
             assertThat(hasStandby.call()).isFalse();
@@ -197,7 +197,8 @@ class WorkerRoutesTest {
     @Test
     void newTermAfterACrashGoesToThisPodAlthoughAnotherHasWaitedLonger() throws Exception {
         try (LeaderPod pod = new LeaderPod(LONG);
-                Election standby = new Election(pods.cluster.client("pod-d"), Lock.named(pod.election.lock(), LONG))) {
+                InternalElection standby =
+                        new InternalElection(pods.cluster.client("pod-d"), Lock.named(pod.election.lock(), LONG))) {
             DedicatedConnection crashing = pod.worker("a").connect();
             long token = pod.worker("a").lead();
             standby.start();
@@ -276,7 +277,7 @@ class WorkerRoutesTest {
     @Test
     void starvedPodWithASilentWorkerHandsOverOnlyToAPodWithEnoughCpu() throws Exception {
         try (LeaderPod pod = new LeaderPod(Duration.ofSeconds(1));
-                Election other = new Election(pods.cluster.client("pod-d"), pod.election.settings())) {
+                InternalElection other = new InternalElection(pods.cluster.client("pod-d"), pod.election.settings())) {
             pod.lacksCpu = true;
             pod.worker("a").lead();
             other.stand(Standing.DEGRADED);
@@ -296,7 +297,7 @@ class WorkerRoutesTest {
     @Timeout(90)
     void starvedPodWithASilentWorkerHandsOverToAnotherStarvedPodInTheEnd() throws Exception {
         try (LeaderPod pod = new LeaderPod(Duration.ofSeconds(1));
-                Election other = new Election(pods.cluster.client("pod-d"), pod.election.settings())) {
+                InternalElection other = new InternalElection(pods.cluster.client("pod-d"), pod.election.settings())) {
             pod.lacksCpu = true;
             pod.worker("a").lead();
             other.stand(Standing.DEGRADED);

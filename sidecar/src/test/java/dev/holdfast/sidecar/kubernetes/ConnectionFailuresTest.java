@@ -7,9 +7,9 @@ import dev.holdfast.contract.CandidateReport.Cause;
 import dev.holdfast.contract.ConditionMessage;
 import dev.holdfast.contract.ConnectionFailure;
 import dev.holdfast.redlock.FailureCause;
+import dev.holdfast.redlock.InternalRedlock;
 import dev.holdfast.redlock.Lock;
-import dev.holdfast.redlock.Redlock;
-import dev.holdfast.redlock.election.Election;
+import dev.holdfast.redlock.election.InternalElection;
 import dev.holdfast.redlock.redis.NodeSet;
 import dev.holdfast.redlock.redis.NodeSet.Credentials;
 import dev.holdfast.redlock.redis.NodeSet.Endpoint;
@@ -77,9 +77,9 @@ class ConnectionFailuresTest {
 
     private static void awaitFailure(NodeSet set, String failure) {
         Duration lease = set.maxLease();
-        try (Redlock redlock = set.open("pod");
-                Election election =
-                        new Election(redlock, new Lock("payments", lease, Duration.ZERO, Optional.empty(), 1, true))) {
+        try (InternalRedlock redlock = (InternalRedlock) set.open("pod");
+                InternalElection election = new InternalElection(
+                        redlock, new Lock("payments", lease, Duration.ZERO, Optional.empty(), 1, true))) {
             election.start();
             Awaitility.await()
                     .untilAsserted(() -> assertThat(

@@ -8,12 +8,12 @@ import dev.holdfast.contract.ConditionMessage.Flag;
 import dev.holdfast.contract.HoldReport;
 import dev.holdfast.contract.ShardReport;
 import dev.holdfast.contract.ShardReport.OwnedShard;
+import dev.holdfast.redlock.InternalRedlock;
 import dev.holdfast.redlock.Lock;
-import dev.holdfast.redlock.Redlock;
 import dev.holdfast.redlock.VirtualNodes;
 import dev.holdfast.redlock.VirtualProcess;
-import dev.holdfast.redlock.election.Election;
 import dev.holdfast.redlock.election.ElectionFault;
+import dev.holdfast.redlock.election.InternalElection;
 import dev.holdfast.redlock.election.VirtualElection;
 import dev.holdfast.sidecar.FakeTime;
 import dev.holdfast.sidecar.kubernetes.PodStatusClient.PatchResult;
@@ -190,7 +190,7 @@ class PodConditionsTest {
     @Test
     void holderWithoutAWorkerIsMarkedAndStaysTheHolder() {
         VirtualNodes nodes = new VirtualNodes(1);
-        Election election = electionOn(nodes);
+        InternalElection election = electionOn(nodes);
         Set<Flag> flags = EnumSet.noneOf(Flag.class);
         conditions.maintainCondition(election, () -> flags);
         election.start();
@@ -221,7 +221,7 @@ class PodConditionsTest {
     @Test
     void podThatStandsDownDoesNotSayThatItAsks() {
         VirtualNodes nodes = new VirtualNodes(1);
-        Election election = electionOn(nodes);
+        InternalElection election = electionOn(nodes);
         conditions.maintainCondition(election, () -> Set.of(Flag.ASKING));
         election.start();
         nodes.advance(Duration.ofSeconds(1));
@@ -236,10 +236,10 @@ class PodConditionsTest {
         assertThat(pod.last().message()).startsWith("asking, format 8, holds");
     }
 
-    private static Election electionOn(VirtualNodes nodes) {
+    private static InternalElection electionOn(VirtualNodes nodes) {
         VirtualProcess process = new VirtualProcess(nodes);
         Lock lock = Lock.named("payments", Duration.ofSeconds(10));
-        Redlock redlock = nodes.client("pod-a", lock.leaseDuration(), process);
+        InternalRedlock redlock = nodes.client("pod-a", lock.leaseDuration(), process);
         return new VirtualElection(redlock, lock, process, ElectionFault.NONE).election;
     }
 
@@ -267,8 +267,8 @@ class PodConditionsTest {
         VirtualNodes nodes = new VirtualNodes(1);
         VirtualProcess process = new VirtualProcess(nodes);
         Lock lock = Lock.named("x".repeat(63), Duration.ofSeconds(10)).withHolders(Lock.MOST_HOLDERS);
-        Redlock redlock = nodes.client("pod-a", lock.leaseDuration(), process);
-        Election election = new VirtualElection(redlock, lock, process, ElectionFault.NONE).election;
+        InternalRedlock redlock = nodes.client("pod-a", lock.leaseDuration(), process);
+        InternalElection election = new VirtualElection(redlock, lock, process, ElectionFault.NONE).election;
         election.start();
         nodes.advance(Duration.ofSeconds(1));
 

@@ -5,9 +5,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import dev.holdfast.redlock.Acquisition;
+import dev.holdfast.redlock.InternalRedlock;
 import dev.holdfast.redlock.Lease;
 import dev.holdfast.redlock.Lock;
-import dev.holdfast.redlock.Redlock;
 import dev.holdfast.redlock.redis.RedisCluster;
 import java.time.Duration;
 import java.util.Optional;
@@ -33,7 +33,7 @@ class LeaseMetricsTest {
 
     private final SidecarMetrics metrics = new SidecarMetrics(Optional.empty());
     private RedisCluster cluster;
-    private Redlock redlock;
+    private InternalRedlock redlock;
 
     @BeforeEach
     void start() throws Exception {
@@ -94,7 +94,7 @@ class LeaseMetricsTest {
 
     @Test
     void vanishedHolderDoesNotCountAsAHandover() throws Exception {
-        Redlock vanishing = cluster.client("pod-b");
+        InternalRedlock vanishing = cluster.client("pod-b");
         acquired(acquireAsync(vanishing, LOCK, PATIENCE));
         CompletableFuture<Acquisition> waiter = waiter(LOCK);
         vanishing.close();

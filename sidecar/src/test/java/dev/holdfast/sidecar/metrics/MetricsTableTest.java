@@ -3,14 +3,15 @@ package dev.holdfast.sidecar.metrics;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import dev.holdfast.redlock.InternalRedlock;
 import dev.holdfast.redlock.Lock;
-import dev.holdfast.redlock.Redlock;
 import dev.holdfast.redlock.RedlockObserver;
 import dev.holdfast.redlock.SystemEnvironment;
-import dev.holdfast.redlock.election.Election;
+import dev.holdfast.redlock.election.InternalElection;
 import dev.holdfast.redlock.election.Shards;
 import dev.holdfast.redlock.redis.NodeSet;
 import dev.holdfast.redlock.redis.RedisCluster;
+import dev.holdfast.redlock.redis.RedisEngines;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -45,13 +46,13 @@ class MetricsTableTest {
     static void elect() throws Exception {
         SidecarMetrics metrics = new SidecarMetrics(Optional.empty());
         cluster = new RedisCluster(3, LEASE);
-        Redlock redlock = cluster.client("pod-a", metrics.createObserver("default", 3));
+        InternalRedlock redlock = cluster.client("pod-a", metrics.createObserver("default", 3));
         metrics.add("default", redlock);
         metrics.registerPodConditionFailuresCounter(() -> 0);
         metrics.registerCpuStarvationCounter(() -> 0);
         metrics.registerOrphanedKeysGauge(List.of("orders"), _ -> 0);
         metrics.registerBlockedKeysGauge(List.of("orders"), _ -> Duration.ZERO);
-        try (Election election = new Election(redlock, Lock.named("payments", LEASE));
+        try (InternalElection election = new InternalElection(redlock, Lock.named("payments", LEASE));
                 Shards shards = new Shards(redlock, Lock.named("outbox", LEASE), 4, "", new SystemEnvironment())) {
             metrics.add(election);
             election.start();
@@ -70,8 +71,9 @@ class MetricsTableTest {
         assertThat(own.samplesOf(name)).isEmpty();
         NodeSet set = new NodeSet("eu", "eu", cluster.set().nodes(), LEASE, false, NodeSet.Security.none())
                 .sharedBy(List.of("fra"));
-        try (Redlock redlock = set.open("pod-a", new SystemEnvironment(), RedlockObserver.NONE);
-                Election election = new Election(redlock, Lock.named("payments", LEASE))) {
+        try (InternalRedlock redlock = RedisEngines.open(
+                        set, Optional.empty(), "pod-a", new SystemEnvironment(), RedlockObserver.NONE);
+                InternalElection election = new InternalElection(redlock, Lock.named("payments", LEASE))) {
             SidecarMetrics metrics = new SidecarMetrics(Optional.empty());
             metrics.add(election);
             MetricsScrape shared = MetricsScrape.of(metrics.scrape());

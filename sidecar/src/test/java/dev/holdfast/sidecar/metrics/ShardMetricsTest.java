@@ -3,8 +3,8 @@ package dev.holdfast.sidecar.metrics;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import dev.holdfast.redlock.InternalRedlock;
 import dev.holdfast.redlock.Lock;
-import dev.holdfast.redlock.Redlock;
 import dev.holdfast.redlock.SystemEnvironment;
 import dev.holdfast.redlock.election.Shards;
 import dev.holdfast.redlock.redis.RedisCluster;
@@ -23,7 +23,7 @@ class ShardMetricsTest {
     private final SidecarMetrics metrics = new SidecarMetrics(Optional.empty());
 
     private Shards shards(RedisCluster cluster, Duration lease) {
-        Redlock redlock = cluster.client("pod-a", metrics.createObserver("default", 1));
+        InternalRedlock redlock = cluster.client("pod-a", metrics.createObserver("default", 1));
         Shards shards = new Shards(redlock, Lock.named("orders", lease), 3, "", new SystemEnvironment());
         metrics.add(shards);
         shards.start();

@@ -3,14 +3,14 @@ package dev.holdfast.sidecar.metrics;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import dev.holdfast.redlock.InternalRedlock;
 import dev.holdfast.redlock.LeaseTiming;
 import dev.holdfast.redlock.Lock;
-import dev.holdfast.redlock.Redlock;
 import dev.holdfast.redlock.SystemEnvironment;
 import dev.holdfast.redlock.VirtualNodes;
 import dev.holdfast.redlock.VirtualProcess;
-import dev.holdfast.redlock.election.Election;
 import dev.holdfast.redlock.election.ElectionFault;
+import dev.holdfast.redlock.election.InternalElection;
 import dev.holdfast.redlock.election.VirtualElection;
 import dev.holdfast.redlock.redis.RedisCluster;
 import dev.holdfast.sidecar.mutex.Caller;
@@ -54,8 +54,8 @@ class SidecarMetricsTest {
     @Test
     void metricsShowTheCurrentStateOfAnElectionAndItsNodes() throws Exception {
         try (RedisCluster cluster = new RedisCluster(3, LEASE)) {
-            Redlock redlock = cluster.client("pod-a", metrics.createObserver("default", 3));
-            try (Election election = new Election(redlock, Lock.named("payments", LEASE))) {
+            InternalRedlock redlock = cluster.client("pod-a", metrics.createObserver("default", 3));
+            try (InternalElection election = new InternalElection(redlock, Lock.named("payments", LEASE))) {
                 metrics.add("default", redlock);
                 metrics.add(election);
                 assertThat(value("holdfast_lock_held")).isZero();
@@ -137,8 +137,8 @@ class SidecarMetricsTest {
     void expiredLeadershipCountsAsLost() {
         VirtualNodes nodes = new VirtualNodes(1);
         VirtualProcess process = new VirtualProcess(nodes);
-        Redlock redlock = nodes.client("pod-a", LEASE, process, metrics.createObserver("default", 3));
-        Election election =
+        InternalRedlock redlock = nodes.client("pod-a", LEASE, process, metrics.createObserver("default", 3));
+        InternalElection election =
                 new VirtualElection(redlock, Lock.named("payments", LEASE), process, ElectionFault.NONE).election;
         metrics.add(election);
         election.start();

@@ -3,9 +3,9 @@ package dev.holdfast.sidecar.mutex;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.redlock.Environment;
+import dev.holdfast.redlock.InternalRedlock;
 import dev.holdfast.redlock.LeaseTiming;
 import dev.holdfast.redlock.Lock;
-import dev.holdfast.redlock.Redlock;
 import dev.holdfast.redlock.SystemEnvironment;
 import dev.holdfast.redlock.Tick;
 import dev.holdfast.redlock.redis.RedisCluster;
@@ -36,7 +36,7 @@ class KeyLeaseRegistryTest {
         try (RedisCluster cluster = new RedisCluster(3, LEASE)) {
             for (int i = 0; i < 30; i++) {
                 String pod = "pod-" + i + "-";
-                Redlock redlock = cluster.client(pod);
+                InternalRedlock redlock = cluster.client(pod);
                 KeyLeaseRegistry keyLeaseRegistry =
                         new KeyLeaseRegistry(new SystemEnvironment(), Clock.systemUTC(), (_, _) -> {});
                 Mutex mutex = new Mutex(redlock, Lock.named("orders", LEASE), keyLeaseRegistry, LeaseTiming.LONGEST);
@@ -62,8 +62,8 @@ class KeyLeaseRegistryTest {
         AcquireOptions renewedByApplication = new AcquireOptions(lock.leaseDuration(), Duration.ofMillis(500), false);
         Key key = new Key("1");
         try (RedisCluster cluster = new RedisCluster(3, LEASE);
-                Redlock first = cluster.client("first");
-                Redlock second = cluster.client("second")) {
+                InternalRedlock first = cluster.client("first");
+                InternalRedlock second = cluster.client("second")) {
             KeyLeaseRegistry keyLeaseRegistry = new KeyLeaseRegistry(new LateTimers(), Clock.systemUTC(), (_, _) -> {});
             Outcome held = new Mutex(first, lock, keyLeaseRegistry, LeaseTiming.LONGEST)
                     .acquire(key, renewedByApplication, Caller.IDENTIFIED_BY_LEASE_ID_ONLY)
@@ -93,8 +93,8 @@ class KeyLeaseRegistryTest {
         Lock lock = new Lock("orders", LEASE, Duration.ofSeconds(2), Optional.empty(), true);
         Key key = new Key("1");
         try (RedisCluster cluster = new RedisCluster(3, LEASE);
-                Redlock first = cluster.client("first");
-                Redlock second = cluster.client("second")) {
+                InternalRedlock first = cluster.client("first");
+                InternalRedlock second = cluster.client("second")) {
             KeyLeaseRegistry keyLeaseRegistry =
                     new KeyLeaseRegistry(new SystemEnvironment(), Clock.systemUTC(), (_, _) -> {});
             Outcome held = new Mutex(first, lock, keyLeaseRegistry, LeaseTiming.LONGEST)
@@ -124,8 +124,8 @@ class KeyLeaseRegistryTest {
         Lock lock = Lock.named("orders", LEASE);
         Key key = new Key("1");
         try (RedisCluster cluster = new RedisCluster(3, LEASE);
-                Redlock first = cluster.client("first");
-                Redlock second = cluster.client("second")) {
+                InternalRedlock first = cluster.client("first");
+                InternalRedlock second = cluster.client("second")) {
             Outcome held = new Mutex(
                             first,
                             lock,

@@ -4,14 +4,15 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import dev.holdfast.redlock.Acquisition;
-import dev.holdfast.redlock.Lease;
+import dev.holdfast.redlock.InternalLease;
+import dev.holdfast.redlock.InternalRedlock;
 import dev.holdfast.redlock.Lock;
-import dev.holdfast.redlock.Redlock;
 import dev.holdfast.redlock.Redlock.Inspection;
 import dev.holdfast.redlock.RedlockObserver;
 import dev.holdfast.redlock.SavedLeases;
 import dev.holdfast.redlock.SystemEnvironment;
 import dev.holdfast.redlock.redis.RedisCluster;
+import dev.holdfast.redlock.redis.RedisEngines;
 import dev.holdfast.sidecar.mutex.KeyLease.EndReason;
 import dev.holdfast.sidecar.mutex.Mutex.AcquireOptions;
 import dev.holdfast.sidecar.mutex.Mutex.Outcome;
@@ -38,7 +39,7 @@ class ResumedKeysTest {
 
     private final SystemEnvironment environment = new SystemEnvironment();
     private RedisCluster cluster;
-    private Redlock redlock;
+    private InternalRedlock redlock;
     private KeyLeaseRegistry keyLeaseRegistry;
     private Mutex mutex;
     private SavedLeases saved;
@@ -61,7 +62,7 @@ class ResumedKeysTest {
 
     private void start() {
         saved = SavedLeases.open(folder).orElseThrow();
-        redlock = cluster.set().open("pod-a", environment, new RedlockObserver() {});
+        redlock = RedisEngines.open(cluster.set(), Optional.empty(), "pod-a", environment, new RedlockObserver() {});
         redlock.keepIn(saved, cluster.set().uid());
         keyLeaseRegistry = new KeyLeaseRegistry(environment, Clock.systemUTC(), (_, _) -> {});
         mutex = new Mutex(redlock, Lock.named("orders", LEASE), keyLeaseRegistry, LEASE);
@@ -148,7 +149,7 @@ class ResumedKeysTest {
         KeyLease orphan = resumed(before);
         assertThat(keyLeaseRegistry.find(before.id())).isEmpty();
         assertThat(keyLeaseRegistry.endReason(before.id())).hasValue(EndReason.RESTARTED);
-        try (Redlock other = cluster.client("pod-b")) {
+        try (InternalRedlock other = cluster.client("pod-b")) {
             assertThat(other.acquire(Lock.key("orders/stream", LEASE), PATIENCE))
                     .isInstanceOf(Acquisition.Acquired.class);
         }
@@ -179,7 +180,7 @@ class ResumedKeysTest {
 
         restart();
 
-        try (Redlock other = cluster.client("pod-b")) {
+        try (InternalRedlock other = cluster.client("pod-b")) {
             assertThat(other.acquire(key, LEASE.plusMillis(500))).isInstanceOf(Acquisition.HeldByAnother.class);
             assertThat(resumed(before).endReason()).isEmpty();
 
@@ -196,7 +197,7 @@ class ResumedKeysTest {
     @Test
     void keyOfAnOwnerThatAnEarlierFormatSavedGetsPinned() throws Exception {
         Lock key = Lock.key("orders/owned", LEASE);
-        Lease saved = ((Acquisition.Acquired) redlock.acquire(key, PATIENCE)).lease();
+        InternalLease saved = (InternalLease) ((Acquisition.Acquired) redlock.acquire(key, PATIENCE)).lease();
         saved.save("version=1 id=a asked=PT48H patience=PT0S autoRenew=false caller=OWNER digest=" + "0".repeat(32)
                 + " since=0 lease=PT48H renewedAt=" + environment.now().toText() + " known=true leaving=");
 
@@ -216,7 +217,7 @@ class ResumedKeysTest {
         keyLeaseRegistry.close();
         redlock.close();
 
-        try (Redlock other = cluster.client("pod-b")) {
+        try (InternalRedlock other = cluster.client("pod-b")) {
             Lock key = Lock.key("orders/owned", LEASE);
             assertThat(other.acquire(key, LEASE.plusMillis(500))).isInstanceOf(Acquisition.HeldByAnother.class);
             assertThat(other.findPinnedLease(key).get()).isPresent();

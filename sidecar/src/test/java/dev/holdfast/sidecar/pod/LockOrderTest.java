@@ -3,9 +3,9 @@ package dev.holdfast.sidecar.pod;
 import static org.awaitility.Awaitility.await;
 
 import dev.holdfast.contract.Start;
+import dev.holdfast.redlock.InternalRedlock;
 import dev.holdfast.redlock.Lock;
-import dev.holdfast.redlock.Redlock;
-import dev.holdfast.redlock.election.Election;
+import dev.holdfast.redlock.election.InternalElection;
 import dev.holdfast.redlock.election.Leadership;
 import dev.holdfast.redlock.redis.RedisCluster;
 import java.time.Duration;
@@ -22,18 +22,18 @@ class LockOrderTest {
     private static final Duration LEASE = Duration.ofSeconds(1);
     private static final Duration PATIENCE = Duration.ofSeconds(20);
 
-    private static List<Election> pod(RedisCluster cluster, String name, Optional<Duration> maxHoldOfFirst) {
-        Redlock redlock = cluster.client(name);
+    private static List<InternalElection> pod(RedisCluster cluster, String name, Optional<Duration> maxHoldOfFirst) {
+        InternalRedlock redlock = cluster.client(name);
         Lock accounts = new Lock("accounts", LEASE, Duration.ZERO, maxHoldOfFirst, true);
-        List<Election> elections = List.of(
+        List<InternalElection> elections = List.of(
                 // On purpose not in the order of their names.
-                new Election(redlock, Lock.named("reports", LEASE)), new Election(redlock, accounts));
+                new InternalElection(redlock, Lock.named("reports", LEASE)), new InternalElection(redlock, accounts));
         StartPolicy.of(Start.WhenHeld, Map.of()).enforceLockAcquisitionOrder(elections);
-        elections.forEach(Election::start);
+        elections.forEach(InternalElection::start);
         return elections;
     }
 
-    private static boolean holdsAll(List<Election> pod) {
+    private static boolean holdsAll(List<InternalElection> pod) {
         return pod.stream().allMatch(election -> election.leadership() instanceof Leadership.Leading);
     }
 
@@ -41,14 +41,14 @@ class LockOrderTest {
     @Test
     void podThatAcquiresTheFirstLockAlsoAcquiresTheSecond() throws Exception {
         try (RedisCluster cluster = new RedisCluster(3, LEASE)) {
-            List<Election> first = pod(cluster, "pod-a", Optional.of(Duration.ofSeconds(2)));
+            List<InternalElection> first = pod(cluster, "pod-a", Optional.of(Duration.ofSeconds(2)));
             await().atMost(PATIENCE).until(() -> holdsAll(first));
-            List<Election> second = pod(cluster, "pod-b", Optional.empty());
+            List<InternalElection> second = pod(cluster, "pod-b", Optional.empty());
 
             await().atMost(PATIENCE).until(() -> holdsAll(second));
 
-            first.forEach(Election::close);
-            second.forEach(Election::close);
+            first.forEach(InternalElection::close);
+            second.forEach(InternalElection::close);
         }
     }
 }

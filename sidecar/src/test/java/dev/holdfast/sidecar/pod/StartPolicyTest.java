@@ -4,13 +4,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.contract.SidecarVariables;
 import dev.holdfast.contract.Start;
+import dev.holdfast.redlock.InternalRedlock;
 import dev.holdfast.redlock.Lock;
-import dev.holdfast.redlock.Redlock;
 import dev.holdfast.redlock.Standing;
 import dev.holdfast.redlock.VirtualNodes;
 import dev.holdfast.redlock.VirtualProcess;
-import dev.holdfast.redlock.election.Election;
 import dev.holdfast.redlock.election.ElectionFault;
+import dev.holdfast.redlock.election.InternalElection;
 import dev.holdfast.redlock.election.VirtualElection;
 import dev.holdfast.sidecar.FakeTime;
 import dev.holdfast.sidecar.kubernetes.ContainersPhase;
@@ -72,8 +72,9 @@ class StartPolicyTest {
         VirtualNodes nodes = new VirtualNodes(1);
         VirtualProcess process = new VirtualProcess(nodes);
         Lock lock = Lock.named("payments", Duration.ofSeconds(10));
-        Redlock redlock = nodes.client("pod-a", lock.leaseDuration(), process);
-        List<Election> leaders = List.of(new VirtualElection(redlock, lock, process, ElectionFault.NONE).election);
+        InternalRedlock redlock = nodes.client("pod-a", lock.leaseDuration(), process);
+        List<InternalElection> leaders =
+                List.of(new VirtualElection(redlock, lock, process, ElectionFault.NONE).election);
         FakeTime time = new FakeTime();
         FakePod pod = new FakePod(time);
         List<Standing> priorities = new ArrayList<>();

@@ -3,14 +3,15 @@ package dev.holdfast.sidecar.state;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.contract.LockMode;
+import dev.holdfast.redlock.InternalRedlock;
 import dev.holdfast.redlock.LeaseTiming;
 import dev.holdfast.redlock.Lock;
-import dev.holdfast.redlock.Redlock;
 import dev.holdfast.redlock.RedlockObserver;
 import dev.holdfast.redlock.SavedLeases;
 import dev.holdfast.redlock.SystemEnvironment;
 import dev.holdfast.redlock.redis.NodeSet;
 import dev.holdfast.redlock.redis.RedisCluster;
+import dev.holdfast.redlock.redis.RedisEngines;
 import dev.holdfast.sidecar.config.LockConfig;
 import dev.holdfast.sidecar.mutex.Caller;
 import dev.holdfast.sidecar.mutex.Key;
@@ -70,7 +71,8 @@ class SharedMemoryFilesTest {
             assertThat(size).isEqualTo(2064 << 10);
             SystemEnvironment environment = new SystemEnvironment();
 
-            try (Redlock redlock = cluster.set().open("p".repeat(253), environment, new RedlockObserver() {});
+            try (InternalRedlock redlock = RedisEngines.open(
+                            cluster.set(), Optional.empty(), "p".repeat(253), environment, new RedlockObserver() {});
                     SavedLeases saved = open(size)) {
                 redlock.keepIn(saved, "set").start();
                 Mutex mutex = new Mutex(
@@ -86,7 +88,8 @@ class SharedMemoryFilesTest {
                 }
             }
 
-            try (Redlock next = cluster.set().open("p".repeat(253), environment, new RedlockObserver() {});
+            try (InternalRedlock next = RedisEngines.open(
+                            cluster.set(), Optional.empty(), "p".repeat(253), environment, new RedlockObserver() {});
                     SavedLeases saved = open(size)) {
                 assertThat(next.keepIn(saved, "set").saved()).hasSize(KeyLeaseRegistry.MAX_KEYS);
             }

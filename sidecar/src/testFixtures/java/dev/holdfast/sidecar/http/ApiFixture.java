@@ -4,11 +4,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.kit.FreePorts;
 import dev.holdfast.redlock.Acquisition;
+import dev.holdfast.redlock.InternalLease;
+import dev.holdfast.redlock.InternalRedlock;
 import dev.holdfast.redlock.Lease;
 import dev.holdfast.redlock.Lock;
-import dev.holdfast.redlock.Redlock;
 import dev.holdfast.redlock.SystemEnvironment;
-import dev.holdfast.redlock.election.Election;
+import dev.holdfast.redlock.election.InternalElection;
 import dev.holdfast.redlock.redis.RedisCluster;
 import dev.holdfast.sidecar.mutex.KeyLease;
 import dev.holdfast.sidecar.mutex.KeyLeaseRegistry;
@@ -51,14 +52,14 @@ final class ApiFixture {
     final RedisCluster cluster;
     final int portOfA = FreePorts.pair();
     final int portOfB = FreePorts.pair();
-    final Election a;
-    final Election b;
+    final InternalElection a;
+    final InternalElection b;
     final ApiServer api;
     final KeyLeaseRegistry keyLeaseRegistry;
 
     private final SystemEnvironment system = new SystemEnvironment();
     /** The elections for the lock {@code teams}, which both pods may hold. */
-    final List<Election> teams = new ArrayList<>();
+    final List<InternalElection> teams = new ArrayList<>();
 
     private final ApiServer apiOfB;
     private final KeyLeaseRegistry leasesOfB;
@@ -78,24 +79,26 @@ final class ApiFixture {
         cluster = new RedisCluster(3, leaseOfKeys);
         keyLeaseRegistry = new KeyLeaseRegistry(system, Clock.systemUTC(), (_, _) -> {}, keys);
         leasesOfB = new KeyLeaseRegistry(system, Clock.systemUTC(), (_, _) -> {}, keys);
-        Redlock ofA = cluster.client("pod-a");
-        Redlock ofB = cluster.client("pod-b");
-        a = new Election(ofA, Lock.named("payments", LEASE));
+        InternalRedlock ofA = cluster.client("pod-a");
+        InternalRedlock ofB = cluster.client("pod-b");
+        a = new InternalElection(ofA, Lock.named("payments", LEASE));
         api = serve(a, ofA, keyLeaseRegistry, waiting, portOfA);
         a.start();
         awaitHeld(portOfA);
-        b = new Election(ofB, Lock.named("payments", LEASE));
+        b = new InternalElection(ofB, Lock.named("payments", LEASE));
         apiOfB = serve(b, ofB, leasesOfB, waiting, portOfB);
         b.start();
     }
 
-    private ApiServer serve(Election election, Redlock redlock, KeyLeaseRegistry held, int waiting, int port)
+    private ApiServer serve(
+            InternalElection election, InternalRedlock redlock, KeyLeaseRegistry held, int waiting, int port)
             throws Exception {
         Duration longest = cluster.set().maxLease();
         Lock orders = Lock.named("orders", longest);
         Lock bounded = new Lock("bounded", LEASE, Duration.ZERO, Optional.of(MAX_HOLD), true);
         Lock shared = Lock.named("shared", LEASE).withHolders(2);
-        Election team = new Election(redlock, Lock.named("teams", LEASE).withHolders(2));
+        InternalElection team =
+                new InternalElection(redlock, Lock.named("teams", LEASE).withHolders(2));
         teams.add(team);
         ApiServer server = new ApiServer(
                 vertx,
@@ -194,9 +197,12 @@ final class ApiFixture {
 
     /** Pins a key of the lock {@code orders} in a process that then dies. */
     void leavePinBehind(String key) throws Exception {
-        try (Redlock dying = cluster.client("pod-d")) {
+        try (InternalRedlock dying = cluster.client("pod-d")) {
             var acquired = (Acquisition.Acquired) dying.acquire(Lock.key("orders/" + key, LEASE), LEASE);
-            assertThat(acquired.lease().pin(Duration.ofHours(1)).get()).isInstanceOf(Lease.Renewal.Renewed.class);
+            assertThat(((InternalLease) acquired.lease())
+                            .pin(Duration.ofHours(1))
+                            .get())
+                    .isInstanceOf(Lease.Renewal.Renewed.class);
         }
     }
 
@@ -224,7 +230,7 @@ final class ApiFixture {
     void close() throws Exception {
         a.close();
         b.close();
-        teams.forEach(Election::close);
+        teams.forEach(InternalElection::close);
         keyLeaseRegistry.close();
         leasesOfB.close();
         vertx.close().toCompletionStage().toCompletableFuture().get(10, TimeUnit.SECONDS);

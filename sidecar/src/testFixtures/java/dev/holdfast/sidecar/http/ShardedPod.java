@@ -1,8 +1,8 @@
 package dev.holdfast.sidecar.http;
 
 import dev.holdfast.kit.FreePorts;
+import dev.holdfast.redlock.InternalRedlock;
 import dev.holdfast.redlock.Lock;
-import dev.holdfast.redlock.Redlock;
 import dev.holdfast.redlock.SystemEnvironment;
 import dev.holdfast.redlock.election.Shards;
 import dev.holdfast.sidecar.http.ApiServer.WorkerSettings;
@@ -31,7 +31,7 @@ final class ShardedPod implements AutoCloseable {
     private final OpenApi openApi;
 
     ShardedPod(ApiFixture pods, String pod, String lock, int count, Duration lease) throws Exception {
-        Redlock redlock = pods.cluster.client(pod);
+        InternalRedlock redlock = pods.cluster.client(pod);
         this.pods = pods;
         this.path = "/v1/locks/" + lock;
         this.shards = new Shards(redlock, Lock.named(lock, lease), count, "", new SystemEnvironment());

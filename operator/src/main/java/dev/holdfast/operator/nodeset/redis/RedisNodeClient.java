@@ -10,12 +10,13 @@ import dev.holdfast.operator.nodeset.redis.NodeClient.Credentials;
 import dev.holdfast.redlock.EarlyAdmission;
 import dev.holdfast.redlock.FailureCause;
 import dev.holdfast.redlock.NodeStatus;
+import dev.holdfast.redlock.redis.NodeInspector;
+import dev.holdfast.redlock.redis.NodeInspector.NodeInspection;
 import dev.holdfast.redlock.redis.NodeSet;
 import dev.holdfast.redlock.redis.NodeSet.Endpoint;
 import dev.holdfast.redlock.redis.NodeSet.Security;
-import dev.holdfast.redlock.redis.NodeSetAdmin;
-import dev.holdfast.redlock.redis.NodeSetAdmin.NodeInspection;
 import dev.holdfast.redlock.redis.NodeSetAdmin.UnusableNodeException;
+import dev.holdfast.redlock.redis.NodeSetCreator;
 import dev.holdfast.redlock.redis.SharedNodes;
 import dev.holdfast.redlock.redis.SharedQuarantine;
 import java.time.Instant;
@@ -75,7 +76,7 @@ public final class RedisNodeClient implements NodeClient, AutoCloseable {
     @Override
     public Optional<String> bootstrap(RedisNodeSet set, Credentials credentials) {
         try {
-            NodeSetAdmin.create(toEngineNodeSet(set, credentials), resolver.resolverFor(set));
+            NodeSetCreator.create(toEngineNodeSet(set, credentials), resolver.resolverFor(set));
             return Optional.empty();
         } catch (UnusableNodeException e) {
             return Optional.of(String.valueOf(e.getMessage()));
@@ -90,7 +91,7 @@ public final class RedisNodeClient implements NodeClient, AutoCloseable {
                         .map(address -> new NodeStatus(address, NodeStatus.State.UNREACHABLE, reason, 0))
                         .map(status -> new NodeInspection(status, Optional.empty()))
                         .toList())
-                .orElseGet(() -> NodeSetAdmin.inspect(toEngineNodeSet(set, credentials), resolver.resolverFor(set)));
+                .orElseGet(() -> NodeInspector.inspect(toEngineNodeSet(set, credentials), resolver.resolverFor(set)));
         List<Node> nodes = new ArrayList<>();
         Map<String, FailureCause> causes = new HashMap<>();
         for (int nodeIndex = 0; nodeIndex < seen.size(); nodeIndex++) {
