@@ -1,10 +1,6 @@
-/**
- * Locks and leader election on independent Redis nodes.
- *
- * <p>The module is open to reflection.
- */
+/** Locks and leader election on independent Redis nodes. */
 @SuppressWarnings("requires-transitive-automatic") // Programs that require this module may read Jedis too.
-open module holdfast.redlock {
+module holdfast.redlock {
     requires transitive redis.clients.jedis;
     requires static org.jspecify;
 

@@ -15,8 +15,9 @@ import com.tngtech.archunit.core.importer.ImportOption;
 import com.tngtech.archunit.junit.AnalyzeClasses;
 import com.tngtech.archunit.junit.ArchTest;
 import com.tngtech.archunit.lang.ArchRule;
-import dev.holdfast.redlock.redis.NodeResolver;
+import dev.holdfast.redlock.internal.redis.NodeResolver;
 import dev.holdfast.redlock.redis.NodeSet;
+import dev.holdfast.redlock.redis.NodeSetAdmin;
 
 /** Which classes may depend on which. */
 @AnalyzeClasses(
@@ -84,16 +85,19 @@ class ArchitectureTest {
             .dependOnClassesThat()
             .resideInAPackage("dev.holdfast.redlock..");
 
-    /** The overloads without a resolver stay for released programs. They would not reach a Redis node while DNS is down. */
+    /** A call without a resolver would not reach a Redis node while DNS is down. */
     @ArchTest
     static final ArchRule CALLS_TO_REDIS_PASS_THE_RESOLVER = noClasses()
             .that()
             .doNotHaveSimpleName("FakeNodes")
             .should()
-            .callCodeUnitWhere(describe("an overload takes a NodeResolver", ArchitectureTest::omitsResolver));
+            .callCodeUnitWhere(describe("the NodeResolver is left out", ArchitectureTest::omitsResolver));
 
     private static boolean omitsResolver(JavaCall<?> call) {
-        return call.getTargetOwner().getPackageName().equals(NodeResolver.class.getPackageName())
+        if (call.getTargetOwner().isEquivalentTo(NodeSetAdmin.class)) {
+            return true;
+        }
+        return call.getTargetOwner().getPackageName().startsWith("dev.holdfast.redlock.internal")
                 && call.getTarget().getRawParameterTypes().stream().anyMatch(type -> type.isEquivalentTo(NodeSet.class))
                 && call.getTarget()
                         .resolveMember()

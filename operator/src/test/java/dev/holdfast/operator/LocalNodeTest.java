@@ -7,7 +7,7 @@ import static org.awaitility.Awaitility.await;
 
 import dev.holdfast.operator.certificates.OpensslAuthority;
 import dev.holdfast.operator.nodeset.NodeSetResolution;
-import dev.holdfast.redlock.redis.NodeUser;
+import dev.holdfast.redlock.internal.admin.NodeUser;
 import io.fabric8.kubernetes.api.model.Event;
 import io.fabric8.kubernetes.api.model.Secret;
 import io.fabric8.kubernetes.api.model.Service;

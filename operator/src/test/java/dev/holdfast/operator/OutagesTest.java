@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import dev.holdfast.crds.DistributedLock;
-import dev.holdfast.redlock.redis.FaultProxy;
+import dev.holdfast.redlock.internal.redis.FaultProxy;
 import dev.holdfast.redlock.redis.NodeSet.Endpoint;
 import io.fabric8.kubernetes.api.model.HasMetadata;
 import io.fabric8.kubernetes.api.model.OwnerReference;

@@ -16,7 +16,7 @@ import dev.holdfast.operator.nodeset.ClusterRedis;
 import dev.holdfast.operator.nodeset.NodeSetSettings;
 import dev.holdfast.operator.nodeset.redis.NodeClient;
 import dev.holdfast.operator.nodeset.redis.RedisNodeClient;
-import dev.holdfast.redlock.EarlyAdmission;
+import dev.holdfast.redlock.internal.admission.EarlyAdmission;
 import io.fabric8.kubernetes.api.model.Secret;
 import io.fabric8.kubernetes.client.KubernetesClientBuilder;
 import io.fabric8.kubernetes.client.dsl.base.PatchContext;

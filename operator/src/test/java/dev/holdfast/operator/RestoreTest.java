@@ -10,7 +10,7 @@ import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.operator.api.Labels;
 import dev.holdfast.operator.api.SecretStore;
-import dev.holdfast.redlock.redis.NodeUser;
+import dev.holdfast.redlock.internal.admin.NodeUser;
 import io.fabric8.kubernetes.api.model.HasMetadata;
 import io.fabric8.kubernetes.api.model.ObjectMetaBuilder;
 import io.fabric8.kubernetes.api.model.OwnerReference;

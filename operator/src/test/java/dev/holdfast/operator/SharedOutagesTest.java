@@ -16,7 +16,7 @@ import dev.holdfast.redlock.Lock;
 import dev.holdfast.redlock.NodeStatus;
 import dev.holdfast.redlock.NodeStatus.State;
 import dev.holdfast.redlock.Redlock;
-import dev.holdfast.redlock.redis.NodeLogin;
+import dev.holdfast.redlock.internal.redis.NodeLogin;
 import dev.holdfast.redlock.redis.NodeSet;
 import dev.holdfast.redlock.redis.NodeSet.Credentials;
 import dev.holdfast.redlock.redis.NodeSet.Security;

@@ -11,7 +11,7 @@ import dev.holdfast.crds.DistributedLockStatus.Turn;
 import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.redlock.election.Election;
 import dev.holdfast.redlock.election.Leadership;
-import dev.holdfast.redlock.redis.ExternalServers;
+import dev.holdfast.redlock.internal.redis.ExternalServers;
 import io.fabric8.kubernetes.api.model.Event;
 import java.time.Duration;
 import java.util.List;

@@ -1,6 +1,7 @@
 package dev.holdfast.redlock;
 
 import dev.holdfast.redlock.Acquisition.Holder;
+import dev.holdfast.redlock.internal.acquire.InternalContender;
 import java.time.Duration;
 import java.util.Optional;
 

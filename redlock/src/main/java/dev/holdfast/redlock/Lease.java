@@ -2,6 +2,7 @@ package dev.holdfast.redlock;
 
 import dev.holdfast.redlock.Acquisition.NodeFault;
 import dev.holdfast.redlock.LeaseEvent.Ending;
+import dev.holdfast.redlock.internal.lease.InternalLease;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;

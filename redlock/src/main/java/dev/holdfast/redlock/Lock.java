@@ -98,13 +98,19 @@ public record Lock(
     /**
      * Returns the name of a slot on the Redis nodes, where each slot is a separate lock. The first slot always has the
      * lock's own name.
+     *
+     * @hidden
      */
-    String slotName(int slot) {
+    public String slotName(int slot) {
         return slot == 0 ? name : name + '#' + slot;
     }
 
-    /** The TTL of this lock's entry on the nodes, in milliseconds from its last use; 0 means no expiry. */
-    long entryTtlMillis() {
+    /**
+     * The TTL of this lock's entry on the nodes, in milliseconds from its last use; 0 means no expiry.
+     *
+     * @hidden
+     */
+    public long entryTtlMillis() {
         if (permanent) {
             return 0;
         }
@@ -123,8 +129,10 @@ public record Lock(
      *   <li>After any other release, the normal TTL applies, because the entry may record that the next holder must
      *       wait for {@code lockDelay}.
      * </ul>
+     *
+     * @hidden
      */
-    long entryTtlMillis(Departure departure) {
+    public long entryTtlMillis(Departure departure) {
         return permanent || departure != Departure.IN_ORDER ? entryTtlMillis() : RELEASED_ENTRY_TTL_MILLIS;
     }
 }

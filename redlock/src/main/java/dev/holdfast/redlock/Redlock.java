@@ -1,6 +1,7 @@
 package dev.holdfast.redlock;
 
 import dev.holdfast.redlock.Acquisition.Holder;
+import dev.holdfast.redlock.internal.InternalRedlock;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;

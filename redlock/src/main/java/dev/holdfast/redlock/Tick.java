@@ -20,7 +20,7 @@ public record Tick(long boottime, long monotonic, long raw) {
 
     /**
      * Formats this reading as three comma-separated numbers without spaces, for {@link #parse}. Another process can use
-     * them only if it has the same clocks, which is guaranteed for the notes of {@link SavedLeases}.
+     * them only if it has the same clocks, which is guaranteed for the notes of {@code SavedLeases}.
      *
      * @hidden
      */
@@ -61,19 +61,31 @@ public record Tick(long boottime, long monotonic, long raw) {
         return Math.min(boottime - earlier.boottime, Math.min(monotonic - earlier.monotonic, raw - earlier.raw));
     }
 
-    /** Returns this reading with the nanoseconds added to each clock. */
-    Tick plus(long nanos) {
+    /**
+     * Returns this reading with the nanoseconds added to each clock.
+     *
+     * @hidden
+     */
+    public Tick plus(long nanos) {
         return new Tick(boottime + nanos, monotonic + nanos, raw + nanos);
     }
 
-    /** Returns the later of the two readings, separately for each clock. */
-    Tick max(Tick other) {
+    /**
+     * Returns the later of the two readings, separately for each clock.
+     *
+     * @hidden
+     */
+    public Tick max(Tick other) {
         return new Tick(
                 Math.max(boottime, other.boottime), Math.max(monotonic, other.monotonic), Math.max(raw, other.raw));
     }
 
-    /** Returns the earlier of the two readings, separately for each clock. */
-    Tick min(Tick other) {
+    /**
+     * Returns the earlier of the two readings, separately for each clock.
+     *
+     * @hidden
+     */
+    public Tick min(Tick other) {
         return new Tick(
                 Math.min(boottime, other.boottime), Math.min(monotonic, other.monotonic), Math.min(raw, other.raw));
     }

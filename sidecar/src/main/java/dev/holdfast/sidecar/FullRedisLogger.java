@@ -2,14 +2,14 @@ package dev.holdfast.sidecar;
 
 import dev.holdfast.redlock.Acquisition;
 import dev.holdfast.redlock.Environment;
-import dev.holdfast.redlock.InternalObserver;
 import dev.holdfast.redlock.Lease;
 import dev.holdfast.redlock.LeaseEvent;
-import dev.holdfast.redlock.Reply;
-import dev.holdfast.redlock.Request;
 import dev.holdfast.redlock.Tick;
+import dev.holdfast.redlock.internal.protocol.InternalObserver;
+import dev.holdfast.redlock.internal.protocol.Reply;
+import dev.holdfast.redlock.internal.protocol.Request;
+import dev.holdfast.redlock.internal.redis.OutOfMemory;
 import dev.holdfast.redlock.redis.NodeSet;
-import dev.holdfast.redlock.redis.OutOfMemory;
 import java.time.Duration;
 import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;

@@ -3,7 +3,7 @@ package dev.holdfast.sidecar;
 import dev.holdfast.contract.LockFile.AppHealth;
 import dev.holdfast.contract.ResignRequest;
 import dev.holdfast.redlock.election.Election.Condition;
-import dev.holdfast.redlock.election.InternalElection;
+import dev.holdfast.redlock.internal.election.InternalElection;
 import dev.holdfast.sidecar.config.LockConfig;
 import dev.holdfast.sidecar.kubernetes.PodView;
 import dev.holdfast.sidecar.pod.StartPolicy;

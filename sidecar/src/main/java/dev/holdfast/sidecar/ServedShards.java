@@ -1,7 +1,7 @@
 package dev.holdfast.sidecar;
 
-import dev.holdfast.redlock.election.InternalElection;
-import dev.holdfast.redlock.election.Shards;
+import dev.holdfast.redlock.internal.election.InternalElection;
+import dev.holdfast.redlock.internal.shards.Shards;
 import dev.holdfast.sidecar.config.LockConfig;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;

@@ -1,8 +1,8 @@
 package dev.holdfast.sidecar;
 
 import dev.holdfast.redlock.election.ElectionEvent;
-import dev.holdfast.redlock.election.Participation;
-import dev.holdfast.redlock.election.Shards;
+import dev.holdfast.redlock.internal.shards.Participation;
+import dev.holdfast.redlock.internal.shards.Shards;
 import java.util.BitSet;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;

@@ -1,12 +1,12 @@
 package dev.holdfast.sidecar;
 
 import dev.holdfast.redlock.Environment;
-import dev.holdfast.redlock.InternalRedlock;
-import dev.holdfast.redlock.LeaseTiming;
 import dev.holdfast.redlock.Redlock;
 import dev.holdfast.redlock.Tick;
-import dev.holdfast.redlock.election.InternalElection;
 import dev.holdfast.redlock.election.Leadership;
+import dev.holdfast.redlock.internal.InternalRedlock;
+import dev.holdfast.redlock.internal.election.InternalElection;
+import dev.holdfast.redlock.internal.protocol.LeaseTiming;
 import dev.holdfast.sidecar.kubernetes.ContainersPhase;
 import dev.holdfast.sidecar.kubernetes.OwnPod;
 import dev.holdfast.sidecar.kubernetes.PodConditions;

@@ -1,9 +1,9 @@
 package dev.holdfast.sidecar;
 
 import dev.holdfast.redlock.Environment;
-import dev.holdfast.redlock.InternalRedlock;
 import dev.holdfast.redlock.NodeStatus;
 import dev.holdfast.redlock.Tick;
+import dev.holdfast.redlock.internal.InternalRedlock;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.Optional;

@@ -1,7 +1,7 @@
 package dev.holdfast.sidecar;
 
 import dev.holdfast.redlock.Environment;
-import dev.holdfast.redlock.Roster;
+import dev.holdfast.redlock.internal.Roster;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.Map;

@@ -18,7 +18,7 @@ import com.tngtech.archunit.junit.ArchTest;
 import com.tngtech.archunit.lang.ArchRule;
 import dev.holdfast.contract.Start;
 import dev.holdfast.logging.VisibleText;
-import dev.holdfast.redlock.election.InternalElection;
+import dev.holdfast.redlock.internal.election.InternalElection;
 import dev.holdfast.sidecar.config.SidecarConfig;
 import dev.holdfast.sidecar.pod.StartPolicy;
 
@@ -78,7 +78,7 @@ class ArchitectureTest {
             .resideOutsideOfPackages("dev.holdfast.sidecar", "..config..")
             .should()
             .dependOnClassesThat()
-            .resideInAnyPackage("dev.holdfast.redlock.redis..", "redis.clients..");
+            .resideInAnyPackage("dev.holdfast.redlock..redis", "dev.holdfast.redlock..admin", "redis.clients..");
 
     @ArchTest
     static final ArchRule ONLY_METRICS_USE_PROMETHEUS = noClasses()

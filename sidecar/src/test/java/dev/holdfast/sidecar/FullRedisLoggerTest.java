@@ -2,9 +2,9 @@ package dev.holdfast.sidecar;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.holdfast.redlock.InternalObserver;
-import dev.holdfast.redlock.Reply;
-import dev.holdfast.redlock.Request;
+import dev.holdfast.redlock.internal.protocol.InternalObserver;
+import dev.holdfast.redlock.internal.protocol.Reply;
+import dev.holdfast.redlock.internal.protocol.Request;
 import dev.holdfast.redlock.redis.NodeSet;
 import dev.holdfast.redlock.redis.NodeSet.Endpoint;
 import java.lang.reflect.Method;

@@ -5,9 +5,9 @@ import static java.time.Duration.ofSeconds;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import dev.holdfast.redlock.InternalRedlock;
 import dev.holdfast.redlock.Lock;
-import dev.holdfast.redlock.redis.RedisCluster;
+import dev.holdfast.redlock.internal.InternalRedlock;
+import dev.holdfast.redlock.internal.redis.RedisCluster;
 import dev.holdfast.sidecar.kubernetes.ContainerRestarts;
 import dev.holdfast.sidecar.mutex.Caller;
 import dev.holdfast.sidecar.mutex.Key;

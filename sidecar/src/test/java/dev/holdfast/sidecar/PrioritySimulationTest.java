@@ -2,7 +2,7 @@ package dev.holdfast.sidecar;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.holdfast.redlock.SampleSize;
+import dev.holdfast.redlock.internal.SampleSize;
 import dev.holdfast.sidecar.PrioritySimulation.Rule;
 import java.util.Optional;
 import java.util.function.Consumer;

@@ -5,7 +5,7 @@ import static java.time.Duration.ofMinutes;
 import static java.time.Duration.ofSeconds;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.holdfast.redlock.SampleSize;
+import dev.holdfast.redlock.internal.SampleSize;
 import dev.holdfast.sidecar.ShardWorkSimulation.ShardArrival;
 import java.time.Duration;
 import java.util.HashSet;

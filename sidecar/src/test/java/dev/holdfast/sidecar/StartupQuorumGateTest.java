@@ -4,8 +4,8 @@ import static java.time.Duration.ofSeconds;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import dev.holdfast.redlock.InternalRedlock;
-import dev.holdfast.redlock.redis.RedisCluster;
+import dev.holdfast.redlock.internal.InternalRedlock;
+import dev.holdfast.redlock.internal.redis.RedisCluster;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 

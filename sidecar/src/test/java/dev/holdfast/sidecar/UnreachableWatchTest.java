@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.contract.LockFile.IdleUntil;
 import dev.holdfast.redlock.Lock;
-import dev.holdfast.redlock.VirtualNodes;
+import dev.holdfast.redlock.internal.VirtualNodes;
 import dev.holdfast.sidecar.SimulatedPod.Application;
 import dev.holdfast.sidecar.SimulatedPod.Sidecar;
 import java.time.Duration;

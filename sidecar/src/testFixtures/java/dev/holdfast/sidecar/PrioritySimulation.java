@@ -1,8 +1,8 @@
 package dev.holdfast.sidecar;
 
 import dev.holdfast.redlock.Lock;
-import dev.holdfast.redlock.VirtualNodes;
 import dev.holdfast.redlock.election.ElectionEvent;
+import dev.holdfast.redlock.internal.VirtualNodes;
 import dev.holdfast.sidecar.SimulatedPod.Application;
 import dev.holdfast.sidecar.SimulatedPod.Sidecar;
 import java.time.Duration;

@@ -2,7 +2,7 @@ package dev.holdfast.sidecar;
 
 import dev.holdfast.contract.LockMode;
 import dev.holdfast.redlock.Lock;
-import dev.holdfast.redlock.VirtualNodes;
+import dev.holdfast.redlock.internal.VirtualNodes;
 import dev.holdfast.redlock.redis.NodeSet;
 import dev.holdfast.redlock.redis.NodeSet.Security;
 import dev.holdfast.sidecar.config.LockConfig;

@@ -1,12 +1,12 @@
 package dev.holdfast.sidecar;
 
 import dev.holdfast.redlock.Lock;
-import dev.holdfast.redlock.VirtualNodes;
-import dev.holdfast.redlock.VirtualProcess;
-import dev.holdfast.redlock.election.ActiveTerm;
-import dev.holdfast.redlock.election.InternalElection;
-import dev.holdfast.redlock.election.Shards;
-import dev.holdfast.redlock.election.VirtualElection;
+import dev.holdfast.redlock.internal.VirtualNodes;
+import dev.holdfast.redlock.internal.VirtualProcess;
+import dev.holdfast.redlock.internal.election.ActiveTerm;
+import dev.holdfast.redlock.internal.election.InternalElection;
+import dev.holdfast.redlock.internal.election.VirtualElection;
+import dev.holdfast.redlock.internal.shards.Shards;
 import dev.holdfast.sidecar.workers.WorkerCoordinator;
 import dev.holdfast.sidecar.workers.WorkerHost;
 import dev.holdfast.sidecar.workers.WorkerReport;

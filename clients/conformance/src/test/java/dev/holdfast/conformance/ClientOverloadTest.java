@@ -7,7 +7,7 @@ import static org.awaitility.Awaitility.await;
 
 import dev.holdfast.conformance.Driver.Call;
 import dev.holdfast.conformance.LanguageClients.Language;
-import dev.holdfast.redlock.redis.RedisProcess;
+import dev.holdfast.redlock.internal.redis.RedisProcess;
 import io.vertx.core.json.JsonObject;
 import java.io.IOException;
 import java.net.http.HttpResponse;

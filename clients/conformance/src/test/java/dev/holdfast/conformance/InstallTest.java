@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.client.Holdfast;
 import dev.holdfast.kit.CommandLine;
-import dev.holdfast.redlock.redis.RedisCluster;
+import dev.holdfast.redlock.internal.redis.RedisCluster;
 import dev.holdfast.sidecar.faults.SidecarProcess;
 import java.io.IOException;
 import java.nio.file.Files;

@@ -13,7 +13,7 @@ import dev.holdfast.kit.HttpCalls;
 import dev.holdfast.kit.ModeTable;
 import dev.holdfast.kit.ModeTable.Cell;
 import dev.holdfast.kit.ModeTable.Column;
-import dev.holdfast.redlock.redis.RedisCluster;
+import dev.holdfast.redlock.internal.redis.RedisCluster;
 import dev.holdfast.sidecar.faults.SidecarProcess;
 import io.vertx.core.json.JsonObject;
 import java.io.IOException;

@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.conformance.Driver.Call;
 import dev.holdfast.conformance.LanguageClients.Language;
-import dev.holdfast.redlock.SampleSize;
+import dev.holdfast.redlock.internal.SampleSize;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;

@@ -9,7 +9,7 @@ import com.sun.net.httpserver.HttpServer;
 import dev.holdfast.kit.CommandLine;
 import dev.holdfast.kit.FreePorts;
 import dev.holdfast.kit.Signals;
-import dev.holdfast.redlock.redis.RedisCluster;
+import dev.holdfast.redlock.internal.redis.RedisCluster;
 import dev.holdfast.sidecar.faults.SidecarProcess;
 import io.vertx.core.json.JsonObject;
 import java.io.IOException;

@@ -1,6 +1,6 @@
 package dev.holdfast.conformance;
 
-import dev.holdfast.redlock.redis.RedisCluster;
+import dev.holdfast.redlock.internal.redis.RedisCluster;
 import dev.holdfast.sidecar.faults.SidecarProcess;
 import io.vertx.core.json.JsonObject;
 import java.io.IOException;

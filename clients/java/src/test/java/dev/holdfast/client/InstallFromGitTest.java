@@ -6,7 +6,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import dev.holdfast.kit.CommandLine;
 import dev.holdfast.kit.FreePorts;
 import dev.holdfast.kit.Jdk;
-import dev.holdfast.redlock.redis.RedisProcess;
+import dev.holdfast.redlock.internal.redis.RedisProcess;
 import java.io.File;
 import java.io.IOException;
 import java.nio.file.Files;

@@ -1,6 +1,6 @@
 package dev.holdfast.client;
 
-import dev.holdfast.redlock.redis.RedisCluster;
+import dev.holdfast.redlock.internal.redis.RedisCluster;
 import dev.holdfast.sidecar.faults.SidecarProcess;
 import java.net.URI;
 import java.time.Duration;

@@ -6,7 +6,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import dev.holdfast.kit.CommandLine;
 import dev.holdfast.kit.Executables;
 import dev.holdfast.kit.FreePorts;
-import dev.holdfast.redlock.redis.RedisCluster;
+import dev.holdfast.redlock.internal.redis.RedisCluster;
 import dev.holdfast.sidecar.faults.SidecarProcess;
 import java.io.IOException;
 import java.nio.file.Files;

@@ -5,7 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import dev.holdfast.client.Holdfast;
 import dev.holdfast.kit.HttpCalls;
 import dev.holdfast.kit.TemporaryFolders;
-import dev.holdfast.redlock.redis.RedisCluster;
+import dev.holdfast.redlock.internal.redis.RedisCluster;
 import dev.holdfast.sidecar.faults.SidecarProcess;
 import java.io.IOException;
 import java.io.UncheckedIOException;

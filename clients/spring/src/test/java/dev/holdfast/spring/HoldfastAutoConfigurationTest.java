@@ -5,7 +5,7 @@ import static org.awaitility.Awaitility.await;
 
 import dev.holdfast.client.Holdfast;
 import dev.holdfast.client.InMemoryLocks;
-import dev.holdfast.redlock.redis.RedisCluster;
+import dev.holdfast.redlock.internal.redis.RedisCluster;
 import dev.holdfast.shedlock.HoldfastLockProvider;
 import dev.holdfast.sidecar.faults.SidecarProcess;
 import java.time.Duration;

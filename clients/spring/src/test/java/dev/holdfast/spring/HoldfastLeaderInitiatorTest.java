@@ -8,7 +8,7 @@ import dev.holdfast.client.InMemoryLocks;
 import dev.holdfast.kit.CommandLine;
 import dev.holdfast.kit.Jdk;
 import dev.holdfast.kit.Signals;
-import dev.holdfast.redlock.redis.RedisCluster;
+import dev.holdfast.redlock.internal.redis.RedisCluster;
 import dev.holdfast.sidecar.faults.SidecarProcess;
 import java.io.BufferedReader;
 import java.io.IOException;

@@ -1,8 +1,8 @@
 package dev.holdfast.operator.access;
 
 import dev.holdfast.operator.nodeset.redis.NodeFiles;
-import dev.holdfast.redlock.redis.NodeUser;
-import dev.holdfast.redlock.redis.NodeUser.Rights;
+import dev.holdfast.redlock.internal.admin.NodeUser;
+import dev.holdfast.redlock.internal.admin.NodeUser.Rights;
 import io.fabric8.kubernetes.api.model.Secret;
 import java.util.ArrayList;
 import java.util.Base64;

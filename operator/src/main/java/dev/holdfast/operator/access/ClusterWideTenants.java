@@ -7,7 +7,7 @@ import dev.holdfast.operator.api.ApplyErrors;
 import dev.holdfast.operator.nodeset.CapacityCondition;
 import dev.holdfast.operator.nodeset.Tenants;
 import dev.holdfast.operator.nodeset.redis.NodeFiles;
-import dev.holdfast.redlock.EarlyAdmission;
+import dev.holdfast.redlock.internal.admission.EarlyAdmission;
 import io.javaoperatorsdk.operator.processing.event.source.informer.InformerEventSource;
 import java.time.Instant;
 import java.util.List;

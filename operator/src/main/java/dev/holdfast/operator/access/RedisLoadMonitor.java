@@ -2,10 +2,10 @@ package dev.holdfast.operator.access;
 
 import dev.holdfast.operator.api.Poller;
 import dev.holdfast.operator.nodeset.CapacityCondition;
-import dev.holdfast.redlock.redis.NodeLoad;
-import dev.holdfast.redlock.redis.NodeResolver;
+import dev.holdfast.redlock.internal.admin.NodeLoad;
+import dev.holdfast.redlock.internal.admin.NodeUser;
+import dev.holdfast.redlock.internal.redis.NodeResolver;
 import dev.holdfast.redlock.redis.NodeSet;
-import dev.holdfast.redlock.redis.NodeUser;
 import java.time.Duration;
 import java.util.List;
 import java.util.Objects;

@@ -2,8 +2,8 @@ package dev.holdfast.operator.access;
 
 import dev.holdfast.operator.nodeset.CapacityCondition;
 import dev.holdfast.operator.nodeset.NodeSetResolution;
-import dev.holdfast.redlock.redis.NodeLoad.Load;
-import dev.holdfast.redlock.redis.NodeUser;
+import dev.holdfast.redlock.internal.admin.NodeLoad.Load;
+import dev.holdfast.redlock.internal.admin.NodeUser;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.Predicate;

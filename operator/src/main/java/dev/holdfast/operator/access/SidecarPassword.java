@@ -5,7 +5,7 @@ import static dev.holdfast.contract.SidecarFiles.USERNAME;
 
 import dev.holdfast.operator.api.SecretStore;
 import dev.holdfast.operator.nodeset.redis.NodeFiles;
-import dev.holdfast.redlock.redis.NodeUser;
+import dev.holdfast.redlock.internal.admin.NodeUser;
 import io.fabric8.kubernetes.api.model.Secret;
 import java.time.Duration;
 import java.time.Instant;

@@ -5,7 +5,7 @@ import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.operator.api.EventRecorder;
 import dev.holdfast.operator.api.SecretStore;
-import dev.holdfast.redlock.redis.NodeUser;
+import dev.holdfast.redlock.internal.admin.NodeUser;
 import io.fabric8.kubernetes.api.model.GenericKubernetesResource;
 import io.fabric8.kubernetes.api.model.GenericKubernetesResourceBuilder;
 import io.fabric8.kubernetes.api.model.Status;

@@ -12,7 +12,7 @@ import dev.holdfast.operator.nodeset.managed.NodeBootstrap.Progress;
 import dev.holdfast.operator.nodeset.managed.NodeReplacement.ReplacementPlan;
 import dev.holdfast.operator.nodeset.placement.SpreadCondition;
 import dev.holdfast.operator.nodeset.redis.KeptKeysProgress;
-import dev.holdfast.redlock.FailureCause;
+import dev.holdfast.redlock.internal.protocol.FailureCause;
 import io.fabric8.kubernetes.api.model.Condition;
 import java.time.Clock;
 import java.time.Instant;

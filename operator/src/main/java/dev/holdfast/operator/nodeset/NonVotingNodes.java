@@ -2,7 +2,7 @@ package dev.holdfast.operator.nodeset;
 
 import dev.holdfast.crds.RedisNodeSetStatus.Node;
 import dev.holdfast.crds.RedisNodeSetStatus.State;
-import dev.holdfast.redlock.FailureCause;
+import dev.holdfast.redlock.internal.protocol.FailureCause;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;

@@ -3,9 +3,9 @@ package dev.holdfast.operator.access;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.operator.nodeset.redis.NodeFiles;
-import dev.holdfast.redlock.redis.Functions;
-import dev.holdfast.redlock.redis.NodeUser;
-import dev.holdfast.redlock.redis.NodeUser.Rights;
+import dev.holdfast.redlock.internal.admin.NodeUser;
+import dev.holdfast.redlock.internal.admin.NodeUser.Rights;
+import dev.holdfast.redlock.internal.redis.Functions;
 import java.util.Base64;
 import java.util.Collections;
 import java.util.List;

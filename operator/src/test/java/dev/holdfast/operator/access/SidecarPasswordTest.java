@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.operator.Released;
 import dev.holdfast.operator.api.SecretStore;
-import dev.holdfast.redlock.redis.NodeUser;
-import dev.holdfast.redlock.redis.NodeUser.Rights;
+import dev.holdfast.redlock.internal.admin.NodeUser;
+import dev.holdfast.redlock.internal.admin.NodeUser.Rights;
 import io.fabric8.kubernetes.api.model.Secret;
 import java.time.Duration;
 import java.time.Instant;

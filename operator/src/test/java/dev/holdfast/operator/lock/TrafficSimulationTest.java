@@ -8,7 +8,7 @@ import dev.holdfast.operator.lock.FaultSchedule.Kind;
 import dev.holdfast.operator.lock.FaultSchedule.Target;
 import dev.holdfast.operator.lock.TrafficInvariants.Invariant;
 import dev.holdfast.operator.lock.TrafficSimulation.Result;
-import dev.holdfast.redlock.SampleSize;
+import dev.holdfast.redlock.internal.SampleSize;
 import java.util.List;
 import java.util.stream.LongStream;
 import java.util.stream.Stream;

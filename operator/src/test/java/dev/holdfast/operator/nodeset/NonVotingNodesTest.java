@@ -9,7 +9,7 @@ import dev.holdfast.crds.RedisNodeSetStatus.Node;
 import dev.holdfast.crds.RedisNodeSetStatus.State;
 import dev.holdfast.operator.api.Conditions;
 import dev.holdfast.operator.nodeset.managed.NodeBootstrap.Progress;
-import dev.holdfast.redlock.FailureCause;
+import dev.holdfast.redlock.internal.protocol.FailureCause;
 import io.fabric8.kubernetes.api.model.Condition;
 import io.fabric8.kubernetes.client.utils.Serialization;
 import java.time.Clock;

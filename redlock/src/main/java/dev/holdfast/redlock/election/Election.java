@@ -1,9 +1,10 @@
 package dev.holdfast.redlock.election;
 
-import dev.holdfast.redlock.InternalRedlock;
 import dev.holdfast.redlock.Lock;
 import dev.holdfast.redlock.NodeStatus;
 import dev.holdfast.redlock.Redlock;
+import dev.holdfast.redlock.internal.InternalRedlock;
+import dev.holdfast.redlock.internal.election.InternalElection;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;

@@ -4,6 +4,7 @@ import dev.holdfast.redlock.Environment;
 import dev.holdfast.redlock.Redlock;
 import dev.holdfast.redlock.RedlockObserver;
 import dev.holdfast.redlock.SystemEnvironment;
+import dev.holdfast.redlock.internal.redis.RedisEngines;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;

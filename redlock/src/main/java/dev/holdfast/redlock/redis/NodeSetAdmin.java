@@ -1,6 +1,10 @@
 package dev.holdfast.redlock.redis;
 
 import dev.holdfast.redlock.NodeStatus;
+import dev.holdfast.redlock.internal.admin.NodeCalls;
+import dev.holdfast.redlock.internal.admin.NodeInspector;
+import dev.holdfast.redlock.internal.admin.NodeSetCreator;
+import dev.holdfast.redlock.internal.redis.Functions;
 import java.util.List;
 import java.util.Optional;
 
@@ -57,7 +61,11 @@ public final class NodeSetAdmin {
     public static final class UnusableNodeException extends Exception {
         private static final long serialVersionUID = 1;
 
-        /** @hidden */
+        /**
+         * Creates the exception with a message that names the server.
+         *
+         * @hidden
+         */
         public UnusableNodeException(String message) {
             super(message);
         }

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.holdfast.kit.CommandLine;
 import dev.holdfast.kit.Jdk;
 import dev.holdfast.kit.Signals;
+import dev.holdfast.redlock.internal.redis.RedisCluster;
 import java.io.BufferedReader;
 import java.io.File;
 import java.nio.file.Files;

@@ -1,7 +1,7 @@
 package dev.holdfast.sidecar.http;
 
-import dev.holdfast.redlock.election.InternalElection;
-import dev.holdfast.redlock.election.Shards;
+import dev.holdfast.redlock.internal.election.InternalElection;
+import dev.holdfast.redlock.internal.shards.Shards;
 import dev.holdfast.sidecar.mutex.KeyLeaseRegistry;
 import dev.holdfast.sidecar.mutex.Mutex;
 import dev.holdfast.sidecar.workers.WorkerCoordinator;

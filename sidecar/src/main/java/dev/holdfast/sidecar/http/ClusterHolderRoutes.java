@@ -2,8 +2,8 @@ package dev.holdfast.sidecar.http;
 
 import dev.holdfast.redlock.Acquisition.Holder;
 import dev.holdfast.redlock.Redlock.Inspection;
-import dev.holdfast.redlock.election.InternalElection;
 import dev.holdfast.redlock.election.Leadership;
+import dev.holdfast.redlock.internal.election.InternalElection;
 import io.vertx.core.http.HttpHeaders;
 import io.vertx.core.json.JsonObject;
 import java.util.HashMap;

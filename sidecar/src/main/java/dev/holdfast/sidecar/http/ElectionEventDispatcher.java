@@ -1,7 +1,7 @@
 package dev.holdfast.sidecar.http;
 
 import dev.holdfast.redlock.election.ElectionEvent;
-import dev.holdfast.redlock.election.InternalElection;
+import dev.holdfast.redlock.internal.election.InternalElection;
 import java.time.Duration;
 import java.util.List;
 import java.util.Set;

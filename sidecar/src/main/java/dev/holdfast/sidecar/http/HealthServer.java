@@ -1,8 +1,8 @@
 package dev.holdfast.sidecar.http;
 
 import dev.holdfast.contract.ProbePaths;
-import dev.holdfast.redlock.election.InternalElection;
 import dev.holdfast.redlock.election.Leadership;
+import dev.holdfast.redlock.internal.election.InternalElection;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import io.vertx.core.http.HttpHeaders;

@@ -1,7 +1,7 @@
 package dev.holdfast.sidecar.http;
 
 import dev.holdfast.contract.Sharing;
-import dev.holdfast.redlock.election.InternalElection;
+import dev.holdfast.redlock.internal.election.InternalElection;
 import dev.holdfast.sidecar.http.EventStream.State;
 import io.vertx.core.json.JsonObject;
 import java.time.Clock;

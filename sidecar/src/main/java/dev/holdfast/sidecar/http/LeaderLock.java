@@ -1,7 +1,7 @@
 package dev.holdfast.sidecar.http;
 
-import dev.holdfast.redlock.election.InternalElection;
 import dev.holdfast.redlock.election.Leadership;
+import dev.holdfast.redlock.internal.election.InternalElection;
 import dev.holdfast.sidecar.workers.WorkerCoordinator;
 import java.time.Duration;
 import java.util.Optional;

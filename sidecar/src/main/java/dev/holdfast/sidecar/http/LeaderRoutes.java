@@ -1,10 +1,10 @@
 package dev.holdfast.sidecar.http;
 
 import dev.holdfast.contract.LockMode;
-import dev.holdfast.redlock.Standing;
 import dev.holdfast.redlock.Tick;
-import dev.holdfast.redlock.election.InternalElection;
 import dev.holdfast.redlock.election.Leadership;
+import dev.holdfast.redlock.internal.election.InternalElection;
+import dev.holdfast.redlock.internal.protocol.Standing;
 import dev.holdfast.sidecar.http.EventStream.State;
 import dev.holdfast.sidecar.mutex.Mutex;
 import dev.holdfast.sidecar.request.BadRequestException;

@@ -1,7 +1,7 @@
 package dev.holdfast.sidecar.http;
 
 import dev.holdfast.redlock.Lease.Renewal;
-import dev.holdfast.redlock.LeaseTiming;
+import dev.holdfast.redlock.internal.protocol.LeaseTiming;
 import dev.holdfast.sidecar.http.EventStream.State;
 import dev.holdfast.sidecar.mutex.Grant;
 import dev.holdfast.sidecar.mutex.KeyGroup;

@@ -1,12 +1,12 @@
 package dev.holdfast.sidecar.http;
 
 import dev.holdfast.redlock.Acquisition.Holder;
-import dev.holdfast.redlock.Standing;
-import dev.holdfast.redlock.election.ActiveTerm;
 import dev.holdfast.redlock.election.ElectionEvent;
-import dev.holdfast.redlock.election.InternalElection;
 import dev.holdfast.redlock.election.Leadership;
-import dev.holdfast.redlock.election.Shards;
+import dev.holdfast.redlock.internal.election.ActiveTerm;
+import dev.holdfast.redlock.internal.election.InternalElection;
+import dev.holdfast.redlock.internal.protocol.Standing;
+import dev.holdfast.redlock.internal.shards.Shards;
 import dev.holdfast.sidecar.http.EventStream.State;
 import dev.holdfast.sidecar.workers.WorkerCoordinator;
 import dev.holdfast.sidecar.workers.WorkerHost;

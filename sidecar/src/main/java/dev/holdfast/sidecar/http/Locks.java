@@ -1,8 +1,8 @@
 package dev.holdfast.sidecar.http;
 
 import dev.holdfast.contract.LockMode;
-import dev.holdfast.redlock.election.InternalElection;
-import dev.holdfast.redlock.election.Shards;
+import dev.holdfast.redlock.internal.election.InternalElection;
+import dev.holdfast.redlock.internal.shards.Shards;
 import dev.holdfast.sidecar.mutex.Mutex;
 import io.vertx.core.Context;
 import io.vertx.core.Vertx;

@@ -1,6 +1,6 @@
 package dev.holdfast.sidecar.http;
 
-import dev.holdfast.redlock.LeaseTiming;
+import dev.holdfast.redlock.internal.protocol.LeaseTiming;
 import dev.holdfast.sidecar.mutex.KeyLease;
 import dev.holdfast.sidecar.request.BadRequestException;
 import java.time.Duration;

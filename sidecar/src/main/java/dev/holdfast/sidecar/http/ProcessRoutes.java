@@ -1,7 +1,7 @@
 package dev.holdfast.sidecar.http;
 
-import dev.holdfast.redlock.election.ActiveTerm;
 import dev.holdfast.redlock.election.Leadership;
+import dev.holdfast.redlock.internal.election.ActiveTerm;
 import dev.holdfast.sidecar.workers.WorkerCoordinator;
 import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;

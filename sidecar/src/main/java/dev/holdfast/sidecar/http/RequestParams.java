@@ -1,7 +1,7 @@
 package dev.holdfast.sidecar.http;
 
 import dev.holdfast.contract.DurationText;
-import dev.holdfast.redlock.LeaseTiming;
+import dev.holdfast.redlock.internal.protocol.LeaseTiming;
 import dev.holdfast.sidecar.request.BadRequestException;
 import io.vertx.core.MultiMap;
 import io.vertx.core.json.JsonArray;

@@ -1,7 +1,7 @@
 package dev.holdfast.sidecar.http;
 
 import dev.holdfast.redlock.election.ElectionEvent;
-import dev.holdfast.redlock.election.Shards;
+import dev.holdfast.redlock.internal.shards.Shards;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;

@@ -1,6 +1,6 @@
 package dev.holdfast.sidecar.http;
 
-import dev.holdfast.redlock.election.InternalElection;
+import dev.holdfast.redlock.internal.election.InternalElection;
 import dev.holdfast.sidecar.request.BadRequestException;
 import java.time.Duration;
 import java.util.List;

@@ -2,10 +2,10 @@ package dev.holdfast.sidecar.http;
 
 import dev.holdfast.contract.CandidateReport;
 import dev.holdfast.redlock.NodeStatus;
-import dev.holdfast.redlock.election.InternalElection;
 import dev.holdfast.redlock.election.Leadership;
-import dev.holdfast.redlock.election.Participation;
-import dev.holdfast.redlock.election.Shards;
+import dev.holdfast.redlock.internal.election.InternalElection;
+import dev.holdfast.redlock.internal.shards.Participation;
+import dev.holdfast.redlock.internal.shards.Shards;
 import dev.holdfast.sidecar.workers.WorkerCoordinator;
 import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;

@@ -1,7 +1,7 @@
 package dev.holdfast.sidecar.kubernetes;
 
 import dev.holdfast.contract.ConnectionFailure;
-import dev.holdfast.redlock.FailureCause;
+import dev.holdfast.redlock.internal.protocol.FailureCause;
 import java.util.List;
 import java.util.Optional;
 

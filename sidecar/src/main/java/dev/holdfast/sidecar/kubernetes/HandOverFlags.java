@@ -3,7 +3,7 @@ package dev.holdfast.sidecar.kubernetes;
 import dev.holdfast.contract.ConditionMessage.Flag;
 import dev.holdfast.redlock.Environment;
 import dev.holdfast.redlock.election.ElectionEvent;
-import dev.holdfast.redlock.election.InternalElection;
+import dev.holdfast.redlock.internal.election.InternalElection;
 import java.time.Duration;
 import java.util.EnumSet;
 import java.util.List;

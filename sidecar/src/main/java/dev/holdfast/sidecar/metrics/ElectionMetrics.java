@@ -2,9 +2,9 @@ package dev.holdfast.sidecar.metrics;
 
 import dev.holdfast.contract.Sharing;
 import dev.holdfast.redlock.election.ElectionEvent;
-import dev.holdfast.redlock.election.InternalElection;
 import dev.holdfast.redlock.election.Leadership;
-import dev.holdfast.redlock.election.Shards;
+import dev.holdfast.redlock.internal.election.InternalElection;
+import dev.holdfast.redlock.internal.shards.Shards;
 import io.prometheus.metrics.core.metrics.Counter;
 import java.util.List;
 import java.util.Locale;

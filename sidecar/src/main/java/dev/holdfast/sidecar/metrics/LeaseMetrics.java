@@ -1,11 +1,11 @@
 package dev.holdfast.sidecar.metrics;
 
 import dev.holdfast.redlock.Acquisition;
-import dev.holdfast.redlock.InternalObserver;
 import dev.holdfast.redlock.Lease.Renewal;
 import dev.holdfast.redlock.LeaseEvent.Ending;
-import dev.holdfast.redlock.Reply;
-import dev.holdfast.redlock.Request;
+import dev.holdfast.redlock.internal.protocol.InternalObserver;
+import dev.holdfast.redlock.internal.protocol.Reply;
+import dev.holdfast.redlock.internal.protocol.Request;
 import dev.holdfast.sidecar.mutex.KeyLease;
 import io.prometheus.metrics.core.metrics.Counter;
 import io.prometheus.metrics.core.metrics.Gauge;

@@ -2,10 +2,10 @@ package dev.holdfast.sidecar.metrics;
 
 import dev.holdfast.redlock.election.ElectionEvent;
 import dev.holdfast.redlock.election.ElectionEvent.Reason;
-import dev.holdfast.redlock.election.InternalElection;
 import dev.holdfast.redlock.election.Leadership;
-import dev.holdfast.redlock.election.Participation;
-import dev.holdfast.redlock.election.Shards;
+import dev.holdfast.redlock.internal.election.InternalElection;
+import dev.holdfast.redlock.internal.shards.Participation;
+import dev.holdfast.redlock.internal.shards.Shards;
 import io.prometheus.metrics.core.datapoints.CounterDataPoint;
 import io.prometheus.metrics.core.metrics.Counter;
 import java.util.List;

@@ -1,10 +1,10 @@
 package dev.holdfast.sidecar.metrics;
 
-import dev.holdfast.redlock.InternalObserver;
-import dev.holdfast.redlock.InternalRedlock;
 import dev.holdfast.redlock.NodeStatus;
-import dev.holdfast.redlock.election.InternalElection;
-import dev.holdfast.redlock.election.Shards;
+import dev.holdfast.redlock.internal.InternalRedlock;
+import dev.holdfast.redlock.internal.election.InternalElection;
+import dev.holdfast.redlock.internal.protocol.InternalObserver;
+import dev.holdfast.redlock.internal.shards.Shards;
 import dev.holdfast.sidecar.mutex.KeyLease;
 import dev.holdfast.sidecar.mutex.KeyLease.EndReason;
 import java.time.Duration;

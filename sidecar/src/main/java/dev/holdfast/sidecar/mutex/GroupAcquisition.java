@@ -2,11 +2,11 @@ package dev.holdfast.sidecar.mutex;
 
 import dev.holdfast.redlock.Acquisition;
 import dev.holdfast.redlock.Contender;
-import dev.holdfast.redlock.InternalLease;
-import dev.holdfast.redlock.InternalRedlock;
 import dev.holdfast.redlock.Lease.Departure;
 import dev.holdfast.redlock.LeaseEvent;
 import dev.holdfast.redlock.Lock;
+import dev.holdfast.redlock.internal.InternalRedlock;
+import dev.holdfast.redlock.internal.lease.InternalLease;
 import dev.holdfast.sidecar.mutex.Mutex.Outcome;
 import java.time.Duration;
 import java.util.ArrayList;

@@ -2,12 +2,12 @@ package dev.holdfast.sidecar.mutex;
 
 import dev.holdfast.contract.DurationText;
 import dev.holdfast.redlock.Environment;
-import dev.holdfast.redlock.InternalLease;
 import dev.holdfast.redlock.Lease.Departure;
 import dev.holdfast.redlock.Lease.Renewal;
 import dev.holdfast.redlock.LeaseEvent;
 import dev.holdfast.redlock.Lock;
 import dev.holdfast.redlock.Tick;
+import dev.holdfast.redlock.internal.lease.InternalLease;
 import dev.holdfast.sidecar.mutex.Mutex.AcquireOptions;
 import dev.holdfast.sidecar.request.BadRequestException;
 import java.time.Duration;

@@ -1,8 +1,8 @@
 package dev.holdfast.sidecar.pod;
 
 import dev.holdfast.redlock.Environment;
-import dev.holdfast.redlock.Standing;
 import dev.holdfast.redlock.Tick;
+import dev.holdfast.redlock.internal.protocol.Standing;
 import dev.holdfast.sidecar.kubernetes.ContainersPhase;
 import dev.holdfast.sidecar.kubernetes.OwnPod;
 import dev.holdfast.sidecar.kubernetes.PodView;

@@ -1,11 +1,11 @@
 package dev.holdfast.sidecar.pod;
 
 import dev.holdfast.redlock.Environment;
-import dev.holdfast.redlock.Standing;
 import dev.holdfast.redlock.election.Election.Condition;
 import dev.holdfast.redlock.election.ElectionEvent;
-import dev.holdfast.redlock.election.InternalElection;
 import dev.holdfast.redlock.election.Leadership;
+import dev.holdfast.redlock.internal.election.InternalElection;
+import dev.holdfast.redlock.internal.protocol.Standing;
 import dev.holdfast.sidecar.kubernetes.OwnPod;
 import dev.holdfast.sidecar.workers.WorkerCoordinator;
 import java.net.ConnectException;

@@ -1,10 +1,10 @@
 package dev.holdfast.sidecar.pod;
 
 import dev.holdfast.redlock.Environment;
-import dev.holdfast.redlock.Standing;
 import dev.holdfast.redlock.Tick;
-import dev.holdfast.redlock.election.InternalElection;
 import dev.holdfast.redlock.election.Leadership;
+import dev.holdfast.redlock.internal.election.InternalElection;
+import dev.holdfast.redlock.internal.protocol.Standing;
 import dev.holdfast.sidecar.kubernetes.ContainersPhase;
 import dev.holdfast.sidecar.kubernetes.OwnPod;
 import dev.holdfast.sidecar.kubernetes.PodView;

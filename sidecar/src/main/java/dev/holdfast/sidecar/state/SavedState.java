@@ -1,7 +1,7 @@
 package dev.holdfast.sidecar.state;
 
-import dev.holdfast.redlock.InternalRedlock;
-import dev.holdfast.redlock.SavedLeases;
+import dev.holdfast.redlock.internal.InternalRedlock;
+import dev.holdfast.redlock.internal.store.SavedLeases;
 import dev.holdfast.sidecar.config.SidecarConfig;
 import java.nio.file.Path;
 import java.time.Clock;

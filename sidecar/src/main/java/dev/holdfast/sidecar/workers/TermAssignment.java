@@ -1,6 +1,6 @@
 package dev.holdfast.sidecar.workers;
 
-import dev.holdfast.redlock.election.ActiveTerm;
+import dev.holdfast.redlock.internal.election.ActiveTerm;
 
 /**
  * The state of one term with respect to its worker. Only {@link WorkerCoordinator} and its {@link AssignmentPolicy} change it.

@@ -2,7 +2,7 @@ package dev.holdfast.sidecar.workers;
 
 import static dev.holdfast.sidecar.workers.TermAssignment.NEVER;
 
-import dev.holdfast.redlock.election.ActiveTerm;
+import dev.holdfast.redlock.internal.election.ActiveTerm;
 import dev.holdfast.sidecar.workers.TermAssignment.Phase;
 import dev.holdfast.sidecar.workers.WorkerReport.Demand;
 import dev.holdfast.sidecar.workers.WorkerReport.History;

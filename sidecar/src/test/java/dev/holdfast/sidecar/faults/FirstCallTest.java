@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import dev.holdfast.kit.CommandLine;
-import dev.holdfast.redlock.redis.RedisCluster;
+import dev.holdfast.redlock.internal.redis.RedisCluster;
 import io.vertx.core.json.JsonObject;
 import java.io.Writer;
 import java.net.ConnectException;

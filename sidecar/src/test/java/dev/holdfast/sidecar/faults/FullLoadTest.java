@@ -4,10 +4,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import dev.holdfast.redlock.Acquisition;
-import dev.holdfast.redlock.InternalRedlock;
 import dev.holdfast.redlock.Lease;
 import dev.holdfast.redlock.Lock;
-import dev.holdfast.redlock.redis.RedisCluster;
+import dev.holdfast.redlock.internal.InternalRedlock;
+import dev.holdfast.redlock.internal.redis.RedisCluster;
 import io.vertx.core.json.JsonObject;
 import java.io.BufferedInputStream;
 import java.io.EOFException;

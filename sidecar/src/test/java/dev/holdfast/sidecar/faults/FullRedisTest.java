@@ -4,10 +4,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assumptions.assumeFalse;
 
+import dev.holdfast.redlock.internal.redis.RedisProcess;
 import dev.holdfast.redlock.redis.NodeSet;
 import dev.holdfast.redlock.redis.NodeSet.Security;
 import dev.holdfast.redlock.redis.NodeSetAdmin;
-import dev.holdfast.redlock.redis.RedisProcess;
 import io.vertx.core.json.JsonObject;
 import java.net.http.HttpResponse;
 import java.nio.file.Files;

@@ -3,11 +3,11 @@ package dev.holdfast.sidecar.faults;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import dev.holdfast.redlock.internal.redis.RedisProcess;
 import dev.holdfast.redlock.redis.NodeSet;
 import dev.holdfast.redlock.redis.NodeSet.Endpoint;
 import dev.holdfast.redlock.redis.NodeSet.Security;
 import dev.holdfast.redlock.redis.NodeSetAdmin;
-import dev.holdfast.redlock.redis.RedisProcess;
 import io.vertx.core.json.JsonObject;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -1,7 +1,7 @@
 package dev.holdfast.sidecar.faults;
 
+import dev.holdfast.redlock.internal.redis.RedisCluster;
 import dev.holdfast.redlock.redis.NodeSet.Endpoint;
-import dev.holdfast.redlock.redis.RedisCluster;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;

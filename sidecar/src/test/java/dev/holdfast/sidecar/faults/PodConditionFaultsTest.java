@@ -3,9 +3,9 @@ package dev.holdfast.sidecar.faults;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import dev.holdfast.redlock.redis.FaultProxy;
+import dev.holdfast.redlock.internal.redis.FaultProxy;
+import dev.holdfast.redlock.internal.redis.RedisCluster;
 import dev.holdfast.redlock.redis.NodeSet.Endpoint;
-import dev.holdfast.redlock.redis.RedisCluster;
 import dev.holdfast.sidecar.kubernetes.NeedsApiServer;
 import dev.holdfast.sidecar.kubernetes.TestApiServer;
 import dev.holdfast.sidecar.kubernetes.TestPod;

@@ -3,7 +3,7 @@ package dev.holdfast.sidecar.faults;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import dev.holdfast.redlock.redis.RedisCluster;
+import dev.holdfast.redlock.internal.redis.RedisCluster;
 import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
 import java.io.IOException;

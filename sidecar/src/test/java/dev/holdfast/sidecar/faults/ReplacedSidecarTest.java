@@ -4,11 +4,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import dev.holdfast.redlock.Acquisition;
-import dev.holdfast.redlock.InternalRedlock;
 import dev.holdfast.redlock.Lock;
-import dev.holdfast.redlock.redis.FaultProxy;
+import dev.holdfast.redlock.internal.InternalRedlock;
+import dev.holdfast.redlock.internal.redis.FaultProxy;
+import dev.holdfast.redlock.internal.redis.RedisCluster;
 import dev.holdfast.redlock.redis.NodeSet;
-import dev.holdfast.redlock.redis.RedisCluster;
 import dev.holdfast.sidecar.kubernetes.NeedsApiServer;
 import dev.holdfast.sidecar.kubernetes.TestApiServer;
 import dev.holdfast.sidecar.kubernetes.TestPod;

@@ -5,13 +5,13 @@ import static org.awaitility.Awaitility.await;
 
 import com.sun.net.httpserver.HttpServer;
 import dev.holdfast.redlock.Acquisition;
-import dev.holdfast.redlock.FileDamage;
-import dev.holdfast.redlock.InternalRedlock;
 import dev.holdfast.redlock.Lock;
 import dev.holdfast.redlock.Redlock;
-import dev.holdfast.redlock.redis.FaultProxy;
+import dev.holdfast.redlock.internal.FileDamage;
+import dev.holdfast.redlock.internal.InternalRedlock;
+import dev.holdfast.redlock.internal.redis.FaultProxy;
+import dev.holdfast.redlock.internal.redis.RedisCluster;
 import dev.holdfast.redlock.redis.NodeSet.Endpoint;
-import dev.holdfast.redlock.redis.RedisCluster;
 import dev.holdfast.sidecar.http.EventReader;
 import io.vertx.core.json.JsonObject;
 import java.io.IOException;

@@ -5,7 +5,7 @@ import static org.awaitility.Awaitility.await;
 
 import com.sun.net.httpserver.HttpServer;
 import dev.holdfast.kit.FreePorts;
-import dev.holdfast.redlock.redis.RedisCluster;
+import dev.holdfast.redlock.internal.redis.RedisCluster;
 import io.vertx.core.json.JsonObject;
 import java.io.IOException;
 import java.net.InetAddress;

@@ -3,9 +3,9 @@ package dev.holdfast.sidecar.faults;
 import static java.util.stream.Collectors.groupingBy;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.holdfast.redlock.redis.FaultProxy;
+import dev.holdfast.redlock.internal.redis.FaultProxy;
+import dev.holdfast.redlock.internal.redis.RedisCluster;
 import dev.holdfast.redlock.redis.NodeSet.Endpoint;
-import dev.holdfast.redlock.redis.RedisCluster;
 import dev.holdfast.sidecar.faults.PollingApplication.ShardTerm;
 import io.vertx.core.json.JsonObject;
 import java.io.IOException;

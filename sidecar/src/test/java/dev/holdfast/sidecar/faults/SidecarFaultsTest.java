@@ -2,8 +2,8 @@ package dev.holdfast.sidecar.faults;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.holdfast.redlock.redis.FaultProxy;
-import dev.holdfast.redlock.redis.InvalidResponse;
+import dev.holdfast.redlock.internal.redis.FaultProxy;
+import dev.holdfast.redlock.internal.redis.InvalidResponse;
 import dev.holdfast.sidecar.http.EventReader;
 import io.vertx.core.json.JsonObject;
 import java.net.Socket;

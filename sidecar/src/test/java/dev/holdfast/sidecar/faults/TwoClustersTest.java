@@ -3,10 +3,10 @@ package dev.holdfast.sidecar.faults;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import dev.holdfast.redlock.redis.FaultProxy;
+import dev.holdfast.redlock.internal.redis.FaultProxy;
+import dev.holdfast.redlock.internal.redis.RedisProcess;
 import dev.holdfast.redlock.redis.NodeSet;
 import dev.holdfast.redlock.redis.NodeSet.Endpoint;
-import dev.holdfast.redlock.redis.RedisProcess;
 import dev.holdfast.sidecar.http.EventReader;
 import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;

@@ -3,8 +3,8 @@ package dev.holdfast.sidecar.faults;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.kit.CommandLine;
+import dev.holdfast.redlock.internal.redis.RedisCluster;
 import dev.holdfast.redlock.redis.NodeSet.Endpoint;
-import dev.holdfast.redlock.redis.RedisCluster;
 import io.vertx.core.json.JsonObject;
 import java.nio.file.Files;
 import java.nio.file.Path;

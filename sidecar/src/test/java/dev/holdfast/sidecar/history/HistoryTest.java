@@ -2,8 +2,8 @@ package dev.holdfast.sidecar.history;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.holdfast.redlock.SampleSize;
-import dev.holdfast.redlock.redis.RedisCluster;
+import dev.holdfast.redlock.internal.SampleSize;
+import dev.holdfast.redlock.internal.redis.RedisCluster;
 import dev.holdfast.sidecar.history.Checker.LockSettings;
 import dev.holdfast.sidecar.history.Checker.Rule;
 import dev.holdfast.sidecar.history.Checker.Violation;

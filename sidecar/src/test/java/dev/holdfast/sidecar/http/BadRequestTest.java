@@ -6,12 +6,12 @@ import static java.time.Duration.ofSeconds;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import dev.holdfast.redlock.InternalRedlock;
 import dev.holdfast.redlock.Lock;
 import dev.holdfast.redlock.SystemEnvironment;
-import dev.holdfast.redlock.election.InternalElection;
-import dev.holdfast.redlock.election.Shards;
-import dev.holdfast.redlock.redis.RedisCluster;
+import dev.holdfast.redlock.internal.InternalRedlock;
+import dev.holdfast.redlock.internal.election.InternalElection;
+import dev.holdfast.redlock.internal.redis.RedisCluster;
+import dev.holdfast.redlock.internal.shards.Shards;
 import dev.holdfast.sidecar.mutex.KeyLeaseRegistry;
 import dev.holdfast.sidecar.mutex.Mutex;
 import io.vertx.core.Future;

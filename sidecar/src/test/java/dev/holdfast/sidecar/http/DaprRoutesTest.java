@@ -5,10 +5,10 @@ import static org.awaitility.Awaitility.await;
 
 import dev.holdfast.kit.FreePorts;
 import dev.holdfast.redlock.Acquisition;
-import dev.holdfast.redlock.InternalRedlock;
-import dev.holdfast.redlock.LeaseTiming;
 import dev.holdfast.redlock.Lock;
 import dev.holdfast.redlock.SystemEnvironment;
+import dev.holdfast.redlock.internal.InternalRedlock;
+import dev.holdfast.redlock.internal.protocol.LeaseTiming;
 import dev.holdfast.sidecar.http.ApiServer.WorkerSettings;
 import dev.holdfast.sidecar.mutex.KeyLeaseRegistry;
 import dev.holdfast.sidecar.mutex.Mutex;

@@ -1,6 +1,6 @@
 package dev.holdfast.sidecar.http;
 
-import static dev.holdfast.redlock.AsyncAcquire.acquireAsync;
+import static dev.holdfast.redlock.internal.AsyncAcquire.acquireAsync;
 import static dev.holdfast.sidecar.http.ApiFixture.assertProblem;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;

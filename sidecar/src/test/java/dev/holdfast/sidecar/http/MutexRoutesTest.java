@@ -6,13 +6,13 @@ import static org.awaitility.Awaitility.await;
 
 import dev.holdfast.kit.FreePorts;
 import dev.holdfast.redlock.Environment;
-import dev.holdfast.redlock.InternalRedlock;
-import dev.holdfast.redlock.LeaseTiming;
 import dev.holdfast.redlock.Lock;
 import dev.holdfast.redlock.RedlockObserver;
 import dev.holdfast.redlock.SystemEnvironment;
 import dev.holdfast.redlock.Tick;
-import dev.holdfast.redlock.redis.RedisEngines;
+import dev.holdfast.redlock.internal.InternalRedlock;
+import dev.holdfast.redlock.internal.protocol.LeaseTiming;
+import dev.holdfast.redlock.internal.redis.RedisEngines;
 import dev.holdfast.sidecar.http.ApiServer.WorkerSettings;
 import dev.holdfast.sidecar.mutex.KeyLeaseRegistry;
 import dev.holdfast.sidecar.mutex.Mutex;

@@ -5,7 +5,7 @@ import static org.awaitility.Awaitility.await;
 
 import dev.holdfast.kit.FreePorts;
 import dev.holdfast.redlock.Lock;
-import dev.holdfast.redlock.election.InternalElection;
+import dev.holdfast.redlock.internal.election.InternalElection;
 import dev.holdfast.sidecar.http.ApiServer.WorkerSettings;
 import dev.holdfast.sidecar.workers.WorkerCoordinator;
 import io.vertx.core.json.JsonObject;

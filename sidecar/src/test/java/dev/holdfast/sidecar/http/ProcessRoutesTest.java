@@ -6,8 +6,8 @@ import static org.awaitility.Awaitility.await;
 
 import dev.holdfast.kit.FreePorts;
 import dev.holdfast.redlock.Lock;
-import dev.holdfast.redlock.election.ActiveTerm;
-import dev.holdfast.redlock.election.InternalElection;
+import dev.holdfast.redlock.internal.election.ActiveTerm;
+import dev.holdfast.redlock.internal.election.InternalElection;
 import dev.holdfast.sidecar.http.ApiServer.WorkerSettings;
 import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;

@@ -2,8 +2,8 @@ package dev.holdfast.sidecar.http;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.holdfast.redlock.LeaseTiming;
 import dev.holdfast.redlock.Lock;
+import dev.holdfast.redlock.internal.protocol.LeaseTiming;
 import dev.holdfast.sidecar.mutex.KeyLease;
 import dev.holdfast.sidecar.mutex.KeyLease.EndReason;
 import dev.holdfast.sidecar.mutex.Mutex;

@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import dev.holdfast.redlock.election.Leadership;
-import dev.holdfast.redlock.election.Participation;
+import dev.holdfast.redlock.internal.shards.Participation;
 import io.vertx.core.json.JsonObject;
 import java.net.http.HttpResponse;
 import java.time.Duration;

@@ -7,10 +7,10 @@ import static org.awaitility.Awaitility.await;
 
 import dev.holdfast.kit.FreePorts;
 import dev.holdfast.redlock.Lock;
-import dev.holdfast.redlock.Standing;
-import dev.holdfast.redlock.election.InternalElection;
 import dev.holdfast.redlock.election.Leadership;
-import dev.holdfast.redlock.election.Shards;
+import dev.holdfast.redlock.internal.election.InternalElection;
+import dev.holdfast.redlock.internal.protocol.Standing;
+import dev.holdfast.redlock.internal.shards.Shards;
 import dev.holdfast.sidecar.workers.WorkerCoordinator;
 import dev.holdfast.sidecar.workers.WorkerReport;
 import dev.holdfast.sidecar.workers.WorkerReport.Status;

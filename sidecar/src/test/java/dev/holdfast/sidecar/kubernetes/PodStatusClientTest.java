@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import dev.holdfast.redlock.redis.TestCertificates;
+import dev.holdfast.redlock.internal.redis.TestCertificates;
 import dev.holdfast.sidecar.config.SidecarConfig.Cluster;
 import dev.holdfast.sidecar.kubernetes.PodStatusClient.PatchResult;
 import io.vertx.core.Vertx;

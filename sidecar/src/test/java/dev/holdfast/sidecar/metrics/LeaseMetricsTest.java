@@ -1,14 +1,14 @@
 package dev.holdfast.sidecar.metrics;
 
-import static dev.holdfast.redlock.AsyncAcquire.acquireAsync;
+import static dev.holdfast.redlock.internal.AsyncAcquire.acquireAsync;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import dev.holdfast.redlock.Acquisition;
-import dev.holdfast.redlock.InternalRedlock;
 import dev.holdfast.redlock.Lease;
 import dev.holdfast.redlock.Lock;
-import dev.holdfast.redlock.redis.RedisCluster;
+import dev.holdfast.redlock.internal.InternalRedlock;
+import dev.holdfast.redlock.internal.redis.RedisCluster;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;

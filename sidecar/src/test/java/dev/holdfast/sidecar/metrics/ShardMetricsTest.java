@@ -3,11 +3,11 @@ package dev.holdfast.sidecar.metrics;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import dev.holdfast.redlock.InternalRedlock;
 import dev.holdfast.redlock.Lock;
 import dev.holdfast.redlock.SystemEnvironment;
-import dev.holdfast.redlock.election.Shards;
-import dev.holdfast.redlock.redis.RedisCluster;
+import dev.holdfast.redlock.internal.InternalRedlock;
+import dev.holdfast.redlock.internal.redis.RedisCluster;
+import dev.holdfast.redlock.internal.shards.Shards;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;

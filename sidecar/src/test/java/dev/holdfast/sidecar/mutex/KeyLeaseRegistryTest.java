@@ -3,12 +3,12 @@ package dev.holdfast.sidecar.mutex;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.redlock.Environment;
-import dev.holdfast.redlock.InternalRedlock;
-import dev.holdfast.redlock.LeaseTiming;
 import dev.holdfast.redlock.Lock;
 import dev.holdfast.redlock.SystemEnvironment;
 import dev.holdfast.redlock.Tick;
-import dev.holdfast.redlock.redis.RedisCluster;
+import dev.holdfast.redlock.internal.InternalRedlock;
+import dev.holdfast.redlock.internal.protocol.LeaseTiming;
+import dev.holdfast.redlock.internal.redis.RedisCluster;
 import dev.holdfast.sidecar.mutex.Mutex.AcquireOptions;
 import dev.holdfast.sidecar.mutex.Mutex.Outcome;
 import java.time.Clock;

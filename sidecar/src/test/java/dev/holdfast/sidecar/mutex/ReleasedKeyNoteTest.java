@@ -2,8 +2,8 @@ package dev.holdfast.sidecar.mutex;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.holdfast.redlock.ReleasedLeases;
 import dev.holdfast.redlock.Tick;
+import dev.holdfast.redlock.internal.ReleasedLeases;
 import dev.holdfast.sidecar.mutex.Mutex.AcquireOptions;
 import java.io.IOException;
 import java.time.Duration;

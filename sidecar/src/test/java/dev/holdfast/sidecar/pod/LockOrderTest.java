@@ -3,11 +3,11 @@ package dev.holdfast.sidecar.pod;
 import static org.awaitility.Awaitility.await;
 
 import dev.holdfast.contract.Start;
-import dev.holdfast.redlock.InternalRedlock;
 import dev.holdfast.redlock.Lock;
-import dev.holdfast.redlock.election.InternalElection;
 import dev.holdfast.redlock.election.Leadership;
-import dev.holdfast.redlock.redis.RedisCluster;
+import dev.holdfast.redlock.internal.InternalRedlock;
+import dev.holdfast.redlock.internal.election.InternalElection;
+import dev.holdfast.redlock.internal.redis.RedisCluster;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;

@@ -4,7 +4,7 @@ import static java.time.Duration.ofMinutes;
 import static java.time.Duration.ofSeconds;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.holdfast.redlock.Standing;
+import dev.holdfast.redlock.internal.protocol.Standing;
 import dev.holdfast.sidecar.FakeTime;
 import dev.holdfast.sidecar.kubernetes.ContainersPhase;
 import dev.holdfast.sidecar.kubernetes.PodView.TerminationState;

@@ -2,9 +2,9 @@ package dev.holdfast.sidecar.faults;
 
 import static org.awaitility.Awaitility.await;
 
-import dev.holdfast.redlock.redis.FaultProxy;
+import dev.holdfast.redlock.internal.redis.FaultProxy;
+import dev.holdfast.redlock.internal.redis.RedisCluster;
 import dev.holdfast.redlock.redis.NodeSet.Endpoint;
-import dev.holdfast.redlock.redis.RedisCluster;
 import io.vertx.core.json.JsonObject;
 import java.time.Duration;
 import java.util.ArrayList;

@@ -1,8 +1,8 @@
 package dev.holdfast.sidecar.history;
 
-import dev.holdfast.redlock.redis.FaultProxy;
-import dev.holdfast.redlock.redis.RedisCluster;
-import dev.holdfast.redlock.redis.RedisProcess;
+import dev.holdfast.redlock.internal.redis.FaultProxy;
+import dev.holdfast.redlock.internal.redis.RedisCluster;
+import dev.holdfast.redlock.internal.redis.RedisProcess;
 import dev.holdfast.sidecar.history.History.Disturbance;
 import dev.holdfast.sidecar.history.History.Effect;
 import java.io.IOException;

@@ -1,7 +1,7 @@
 package dev.holdfast.sidecar.history;
 
 import com.sun.net.httpserver.HttpServer;
-import dev.holdfast.redlock.redis.FaultProxy;
+import dev.holdfast.redlock.internal.redis.FaultProxy;
 import dev.holdfast.redlock.redis.NodeSet;
 import dev.holdfast.redlock.redis.NodeSet.Endpoint;
 import dev.holdfast.sidecar.faults.SidecarProcess;

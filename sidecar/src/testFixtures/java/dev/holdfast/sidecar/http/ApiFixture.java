@@ -4,13 +4,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.kit.FreePorts;
 import dev.holdfast.redlock.Acquisition;
-import dev.holdfast.redlock.InternalLease;
-import dev.holdfast.redlock.InternalRedlock;
 import dev.holdfast.redlock.Lease;
 import dev.holdfast.redlock.Lock;
 import dev.holdfast.redlock.SystemEnvironment;
-import dev.holdfast.redlock.election.InternalElection;
-import dev.holdfast.redlock.redis.RedisCluster;
+import dev.holdfast.redlock.internal.InternalRedlock;
+import dev.holdfast.redlock.internal.election.InternalElection;
+import dev.holdfast.redlock.internal.lease.InternalLease;
+import dev.holdfast.redlock.internal.redis.RedisCluster;
 import dev.holdfast.sidecar.mutex.KeyLease;
 import dev.holdfast.sidecar.mutex.KeyLeaseRegistry;
 import dev.holdfast.sidecar.mutex.Mutex;

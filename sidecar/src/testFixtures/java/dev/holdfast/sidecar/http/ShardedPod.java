@@ -1,10 +1,10 @@
 package dev.holdfast.sidecar.http;
 
 import dev.holdfast.kit.FreePorts;
-import dev.holdfast.redlock.InternalRedlock;
 import dev.holdfast.redlock.Lock;
 import dev.holdfast.redlock.SystemEnvironment;
-import dev.holdfast.redlock.election.Shards;
+import dev.holdfast.redlock.internal.InternalRedlock;
+import dev.holdfast.redlock.internal.shards.Shards;
 import dev.holdfast.sidecar.http.ApiServer.WorkerSettings;
 import io.vertx.core.Future;
 import io.vertx.core.json.JsonArray;

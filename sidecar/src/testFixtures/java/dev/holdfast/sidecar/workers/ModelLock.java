@@ -1,6 +1,6 @@
 package dev.holdfast.sidecar.workers;
 
-import dev.holdfast.redlock.election.ActiveTerm;
+import dev.holdfast.redlock.internal.election.ActiveTerm;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;

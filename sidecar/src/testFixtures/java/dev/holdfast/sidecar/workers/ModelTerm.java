@@ -1,6 +1,6 @@
 package dev.holdfast.sidecar.workers;
 
-import dev.holdfast.redlock.election.ActiveTerm;
+import dev.holdfast.redlock.internal.election.ActiveTerm;
 import java.time.Duration;
 
 /** A term whose renewals always succeed. It outlives a sidecar, as a saved lease does. Times are in milliseconds. */

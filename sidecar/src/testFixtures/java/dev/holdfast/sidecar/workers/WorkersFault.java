@@ -1,6 +1,6 @@
 package dev.holdfast.sidecar.workers;
 
-import dev.holdfast.redlock.election.ActiveTerm;
+import dev.holdfast.redlock.internal.election.ActiveTerm;
 import dev.holdfast.sidecar.workers.TermAssignment.Phase;
 import dev.holdfast.sidecar.workers.WorkerCoordinator.LockKind;
 import java.time.Duration;

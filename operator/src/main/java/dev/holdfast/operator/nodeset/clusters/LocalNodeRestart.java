@@ -10,7 +10,7 @@ import dev.holdfast.operator.nodeset.managed.NodeReplacement.ReplacementPlan;
 import dev.holdfast.operator.nodeset.redis.KeptKeysProgress;
 import dev.holdfast.operator.nodeset.redis.NodeClient;
 import dev.holdfast.operator.nodeset.redis.NodeClient.Credentials;
-import dev.holdfast.redlock.redis.RestartTurn;
+import dev.holdfast.redlock.internal.admin.RestartTurn;
 import io.fabric8.kubernetes.api.model.Pod;
 import io.fabric8.kubernetes.api.model.apps.StatefulSet;
 import java.time.Duration;

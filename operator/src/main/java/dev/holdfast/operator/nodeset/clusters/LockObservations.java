@@ -2,8 +2,8 @@ package dev.holdfast.operator.nodeset.clusters;
 
 import dev.holdfast.operator.nodeset.clusters.SharedLock.ActiveLease;
 import dev.holdfast.operator.nodeset.clusters.SharedLock.LockContenders;
-import dev.holdfast.redlock.redis.LockCensus;
-import dev.holdfast.redlock.redis.LockCensus.ShownLease;
+import dev.holdfast.redlock.internal.admin.LockCensus;
+import dev.holdfast.redlock.internal.admin.LockCensus.ShownLease;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.Map;

@@ -10,7 +10,7 @@ import dev.holdfast.operator.api.SecretStore;
 import dev.holdfast.operator.api.SecretView;
 import dev.holdfast.operator.nodeset.redis.NodeClient;
 import dev.holdfast.operator.nodeset.redis.NodeFiles;
-import dev.holdfast.redlock.FailureCause;
+import dev.holdfast.redlock.internal.protocol.FailureCause;
 import io.fabric8.kubernetes.api.model.Secret;
 import java.util.List;
 import java.util.Optional;

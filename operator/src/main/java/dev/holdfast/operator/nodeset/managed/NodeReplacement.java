@@ -12,7 +12,7 @@ import dev.holdfast.operator.api.Json;
 import dev.holdfast.operator.api.NodeSetNames;
 import dev.holdfast.operator.nodeset.placement.NodeSpreader;
 import dev.holdfast.operator.nodeset.redis.KeptKeysProgress;
-import dev.holdfast.redlock.redis.KeptKeys;
+import dev.holdfast.redlock.internal.admin.KeptKeys;
 import io.fabric8.kubernetes.api.model.ObjectMeta;
 import io.fabric8.kubernetes.api.model.Pod;
 import io.fabric8.kubernetes.api.model.apps.StatefulSet;

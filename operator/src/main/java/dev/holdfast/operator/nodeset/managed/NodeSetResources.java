@@ -11,7 +11,7 @@ import dev.holdfast.operator.api.NodeSetNames;
 import dev.holdfast.operator.nodeset.placement.SpreadRule;
 import dev.holdfast.operator.nodeset.redis.NodeFiles;
 import dev.holdfast.operator.nodeset.redis.RedisConfiguration;
-import dev.holdfast.redlock.redis.NodeUser;
+import dev.holdfast.redlock.internal.admin.NodeUser;
 import io.fabric8.kubernetes.api.model.Container;
 import io.fabric8.kubernetes.api.model.KeyToPathBuilder;
 import io.fabric8.kubernetes.api.model.LabelSelector;

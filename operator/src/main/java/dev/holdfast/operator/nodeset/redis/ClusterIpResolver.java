@@ -3,7 +3,7 @@ package dev.holdfast.operator.nodeset.redis;
 import dev.holdfast.contract.PodContract;
 import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.operator.api.NodeSetNames;
-import dev.holdfast.redlock.redis.NodeResolver;
+import dev.holdfast.redlock.internal.redis.NodeResolver;
 import dev.holdfast.redlock.redis.NodeSet.Endpoint;
 import java.net.InetAddress;
 import java.util.LinkedHashMap;

@@ -1,6 +1,6 @@
 package dev.holdfast.operator.nodeset.redis;
 
-import dev.holdfast.redlock.redis.LockEntries;
+import dev.holdfast.redlock.internal.admin.LockEntries;
 import java.util.Optional;
 
 /**

@@ -5,7 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import dev.holdfast.crds.RedisNodeSetSpec;
 import dev.holdfast.crds.RedisNodeSetSpec.Tls;
 import dev.holdfast.operator.api.NodeSetNames;
-import dev.holdfast.redlock.redis.SharedNodes;
+import dev.holdfast.redlock.internal.admin.SharedNodes;
 import io.fabric8.kubernetes.api.model.Quantity;
 import java.io.IOException;
 import java.io.InputStream;

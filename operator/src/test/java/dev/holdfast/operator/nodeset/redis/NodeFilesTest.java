@@ -3,7 +3,7 @@ package dev.holdfast.operator.nodeset.redis;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.operator.Released;
-import dev.holdfast.redlock.redis.NodeUser;
+import dev.holdfast.redlock.internal.admin.NodeUser;
 import io.fabric8.kubernetes.api.model.Secret;
 import java.util.Optional;
 import org.junit.jupiter.params.ParameterizedTest;

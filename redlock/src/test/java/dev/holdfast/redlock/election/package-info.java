@@ -1,4 +1,0 @@
-@NullMarked
-package dev.holdfast.redlock.election;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,4 +1,0 @@
-@NullMarked
-package dev.holdfast.redlock.redis;
-
-import org.jspecify.annotations.NullMarked;
