@@ -1,6 +1,6 @@
 package dev.holdfast.operator;
 
-import dev.holdfast.operator.Faults.FaultyResource;
+import dev.holdfast.operator.leader.Faults.FaultyResource;
 import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.MultiGauge;
 import io.micrometer.core.instrument.Tags;

@@ -5,6 +5,8 @@ import dev.holdfast.operator.certificates.SelfManagedCertificate;
 import dev.holdfast.operator.certificates.ServingCertificate;
 import dev.holdfast.operator.certificates.ServingCertificate.ChainAndKey;
 import dev.holdfast.operator.http.LimitedHttpServer;
+import dev.holdfast.operator.leader.LeaderElection;
+import dev.holdfast.operator.leader.ReconcileLoops;
 import dev.holdfast.operator.nodeset.NodeSetSettings;
 import dev.holdfast.operator.nodeset.redis.NodeClient;
 import dev.holdfast.operator.webhook.AdmissionHandler;

@@ -1,6 +1,7 @@
 package dev.holdfast.operator;
 
-import dev.holdfast.operator.Faults.FaultyResource;
+import dev.holdfast.operator.leader.Faults.FaultyResource;
+import dev.holdfast.operator.leader.ReconcileLoops;
 import dev.holdfast.operator.nodeset.redis.NodeClient;
 import io.javaoperatorsdk.operator.api.monitoring.Metrics;
 import io.micrometer.core.instrument.FunctionCounter;

@@ -29,7 +29,7 @@ class ArchitectureTest {
     static final ArchRule LAYERS = layeredArchitecture()
             .consideringOnlyDependenciesInLayers()
             .layer("process")
-            .definedBy("dev.holdfast.operator")
+            .definedBy("dev.holdfast.operator", "dev.holdfast.operator.leader")
             .layer("webhook")
             .definedBy("..webhook..")
             .layer("lock")

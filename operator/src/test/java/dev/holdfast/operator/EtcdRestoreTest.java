@@ -3,6 +3,7 @@ package dev.holdfast.operator;
 import static org.awaitility.Awaitility.await;
 
 import dev.holdfast.kit.HttpCalls;
+import dev.holdfast.operator.leader.LeaderElection;
 import dev.holdfast.redlock.internal.redis.FaultProxy;
 import dev.holdfast.redlock.redis.NodeSet.Endpoint;
 import io.fabric8.kubernetes.api.model.ConfigMapBuilder;

@@ -4,7 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.RedisNodeSet;
-import dev.holdfast.operator.Faults.FaultyResource;
+import dev.holdfast.operator.leader.Faults;
+import dev.holdfast.operator.leader.Faults.FaultyResource;
 import io.fabric8.kubernetes.api.model.Pod;
 import io.fabric8.kubernetes.client.utils.KubernetesSerialization;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;

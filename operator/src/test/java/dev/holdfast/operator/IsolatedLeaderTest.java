@@ -6,6 +6,7 @@ import static org.awaitility.Awaitility.await;
 
 import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.operator.api.Labels;
+import dev.holdfast.operator.leader.RedisIsolationDetector;
 import dev.holdfast.operator.nodeset.ClusterRedis;
 import dev.holdfast.operator.nodeset.redis.RedisNodeClient;
 import dev.holdfast.redlock.redis.NodeSet.Endpoint;

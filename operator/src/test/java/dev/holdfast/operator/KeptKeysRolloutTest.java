@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import dev.holdfast.operator.api.NodeSetNames;
+import dev.holdfast.operator.leader.ReconcileLoops;
 import dev.holdfast.operator.nodeset.ClusterRedis;
 import dev.holdfast.operator.nodeset.NodeSetSettings;
 import dev.holdfast.operator.nodeset.redis.NodeFiles;

@@ -9,6 +9,7 @@ import static org.awaitility.Awaitility.await;
 import dev.holdfast.kit.FreePorts;
 import dev.holdfast.operator.api.NodeSetNames;
 import dev.holdfast.operator.certificates.OpensslAuthority;
+import dev.holdfast.operator.leader.ReconcileLoops;
 import dev.holdfast.operator.nodeset.NodeSetSettings;
 import dev.holdfast.operator.nodeset.managed.ConfiguredRedis;
 import dev.holdfast.operator.nodeset.redis.NodeClient.Credentials;

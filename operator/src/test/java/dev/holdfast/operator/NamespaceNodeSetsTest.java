@@ -11,6 +11,7 @@ import dev.holdfast.operator.api.Labels;
 import dev.holdfast.operator.api.SecretStore;
 import dev.holdfast.operator.certificates.CertificateRenewal;
 import dev.holdfast.operator.certificates.CertificateRenewal.Purpose;
+import dev.holdfast.operator.leader.ReconcileLoops;
 import dev.holdfast.operator.nodeset.ClusterRedis;
 import dev.holdfast.operator.nodeset.NodeSetResolution;
 import dev.holdfast.operator.nodeset.NodeSetResolution.Ready;

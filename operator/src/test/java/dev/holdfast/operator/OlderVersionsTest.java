@@ -13,6 +13,7 @@ import dev.holdfast.contract.ConditionMessage;
 import dev.holdfast.contract.PodContract;
 import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.kit.CommandLine;
+import dev.holdfast.operator.leader.LeaderElection;
 import io.fabric8.kubernetes.api.model.HasMetadata;
 import io.fabric8.kubernetes.api.model.apiextensions.v1.CustomResourceDefinition;
 import io.fabric8.kubernetes.api.model.apps.Deployment;

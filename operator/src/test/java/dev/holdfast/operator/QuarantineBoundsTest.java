@@ -12,6 +12,7 @@ import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.crds.RedisNodeSetStatus.State;
 import dev.holdfast.operator.api.Json;
 import dev.holdfast.operator.api.SecretStore;
+import dev.holdfast.operator.leader.ReconcileLoops;
 import dev.holdfast.operator.nodeset.ClusterRedis;
 import dev.holdfast.operator.nodeset.NodeSetSettings;
 import dev.holdfast.operator.nodeset.redis.NodeClient;

@@ -3,7 +3,8 @@ package dev.holdfast.operator;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.holdfast.operator.Faults.FaultyResource;
+import dev.holdfast.operator.leader.Faults.FaultyResource;
+import dev.holdfast.operator.leader.RefusedWorkloads;
 import io.fabric8.kubernetes.api.model.Pod;
 import io.fabric8.kubernetes.api.model.PodBuilder;
 import io.fabric8.kubernetes.client.ConfigBuilder;

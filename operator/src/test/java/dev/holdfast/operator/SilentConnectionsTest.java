@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
+import dev.holdfast.operator.leader.LeaderElection;
 import dev.holdfast.redlock.internal.redis.FaultProxy;
 import dev.holdfast.redlock.redis.NodeSet.Endpoint;
 import io.fabric8.kubernetes.client.http.BasicBuilder;

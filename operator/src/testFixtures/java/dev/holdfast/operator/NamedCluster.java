@@ -5,6 +5,7 @@ import dev.holdfast.contract.PodContract;
 import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.operator.api.Json;
+import dev.holdfast.operator.leader.ReconcileLoops;
 import dev.holdfast.operator.nodeset.NodeSetSettings;
 import dev.holdfast.operator.nodeset.redis.RedisNodeClient;
 import dev.holdfast.redlock.Lock;

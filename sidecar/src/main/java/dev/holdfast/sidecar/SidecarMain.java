@@ -21,10 +21,11 @@ import dev.holdfast.sidecar.config.LockConfig;
 import dev.holdfast.sidecar.config.SidecarConfig;
 import dev.holdfast.sidecar.config.SidecarConfig.Cluster;
 import dev.holdfast.sidecar.http.ApiServer;
-import dev.holdfast.sidecar.http.EventLoopEnvironment;
 import dev.holdfast.sidecar.http.HealthServer;
-import dev.holdfast.sidecar.http.PreboundSocketTransport;
 import dev.holdfast.sidecar.http.StopOnLossGuard;
+import dev.holdfast.sidecar.http.locks.WorkerSettings;
+import dev.holdfast.sidecar.http.server.EventLoopEnvironment;
+import dev.holdfast.sidecar.http.server.PreboundSocketTransport;
 import dev.holdfast.sidecar.kubernetes.OwnPod;
 import dev.holdfast.sidecar.kubernetes.PodConditions;
 import dev.holdfast.sidecar.metrics.SidecarMetrics;
@@ -391,10 +392,10 @@ public final class SidecarMain {
                         workerSettings());
     }
 
-    private ApiServer.WorkerSettings workerSettings() {
+    private WorkerSettings workerSettings() {
         WorkerHistoryStore seen = savedState.loadWorkerHistory();
         WorkerReportLogger workerReportLogger = new WorkerReportLogger();
-        return new ApiServer.WorkerSettings(
+        return new WorkerSettings(
                 startPolicy.leaderLockKind(),
                 seen.workerHistoryByLock(),
                 cpuWatch::isStarved,

@@ -49,10 +49,6 @@ class ArchitectureTest {
             .definedBy("..pod..")
             .layer("state")
             .definedBy("..state..")
-            .layer("request")
-            .definedBy("..request..")
-            .whereLayer("request")
-            .mayOnlyBeAccessedByLayers("http", "mutex")
             .whereLayer("pod")
             .mayOnlyBeAccessedByLayers("main")
             .whereLayer("state")
@@ -81,6 +77,14 @@ class ArchitectureTest {
             .resideInAnyPackage("dev.holdfast.redlock..redis", "dev.holdfast.redlock..admin", "redis.clients..");
 
     @ArchTest
+    static final ArchRule TRANSPORT_KNOWS_NO_LOCK = noClasses()
+            .that()
+            .resideInAPackage("..http.server")
+            .should()
+            .dependOnClassesThat()
+            .resideInAnyPackage("..http.locks", "..workers..", "..election..", "..shards..");
+
+    @ArchTest
     static final ArchRule ONLY_METRICS_USE_PROMETHEUS = noClasses()
             .that()
             .resideOutsideOfPackage("..metrics..")
@@ -96,7 +100,7 @@ class ArchitectureTest {
     @ArchTest
     static final ArchRule RULES_AND_METRICS_DO_NOT_USE_VERTX = noClasses()
             .that()
-            .resideInAnyPackage("..mutex..", "..workers..", "..pod..", "..state..", "..request..", "..metrics..")
+            .resideInAnyPackage("..mutex..", "..workers..", "..pod..", "..state..", "..metrics..")
             .should()
             .dependOnClassesThat()
             .resideInAPackage("io.vertx..");
@@ -136,7 +140,7 @@ class ArchitectureTest {
 
     @ArchTest
     static final ArchRule NO_CYCLES =
-            slices().matching("dev.holdfast.sidecar.(*)..").should().beFreeOfCycles();
+            slices().matching("dev.holdfast.sidecar.(**)").should().beFreeOfCycles();
 
     @ArchTest
     static final ArchRule NO_CODE_READS_SYSTEM_CLOCKS = noClasses()

@@ -6,6 +6,7 @@ import io.fabric8.kubernetes.api.model.HasMetadata;
 import io.fabric8.kubernetes.client.KubernetesClient;
 import io.fabric8.kubernetes.client.dsl.base.PatchContext;
 import io.fabric8.kubernetes.client.dsl.base.PatchType;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 
@@ -14,6 +15,12 @@ import java.util.List;
  * the resource was recreated under the same name. A server-side apply would ignore the uid.
  */
 public final class StatusPatch {
+
+    /**
+     * The time within which the cache usually reflects a status write. A step that must see the new status requeues the
+     * resource with this delay, because a status change triggers no reconciliation.
+     */
+    public static final Duration CACHE_SYNC_DELAY = Duration.ofMillis(200);
 
     private StatusPatch() {}
 

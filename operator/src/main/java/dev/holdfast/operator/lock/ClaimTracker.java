@@ -4,6 +4,7 @@ import static java.util.stream.Collectors.toUnmodifiableSet;
 
 import dev.holdfast.contract.ConditionReasons;
 import dev.holdfast.contract.LockFile;
+import dev.holdfast.operator.lock.migration.NodeSetInUse;
 import dev.holdfast.operator.lock.pods.LockHolders;
 import dev.holdfast.operator.lock.pods.LockHolders.HeldLease;
 import dev.holdfast.operator.nodeset.redis.LockEntriesSnapshot;

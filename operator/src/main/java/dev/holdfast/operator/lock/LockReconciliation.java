@@ -10,16 +10,29 @@ import dev.holdfast.operator.api.AdoptionPermission;
 import dev.holdfast.operator.api.ApplyErrors;
 import dev.holdfast.operator.api.Orphans;
 import dev.holdfast.operator.api.SecretStore;
-import dev.holdfast.operator.lock.ShardMigration.LockLayout;
+import dev.holdfast.operator.api.StatusPatch;
 import dev.holdfast.operator.lock.clusters.ClusterHandover;
 import dev.holdfast.operator.lock.clusters.CrossClusterStatus;
 import dev.holdfast.operator.lock.clusters.SharingRules;
 import dev.holdfast.operator.lock.handover.HandoverRequester;
 import dev.holdfast.operator.lock.handover.PreferredCondition;
 import dev.holdfast.operator.lock.handover.Succession;
+import dev.holdfast.operator.lock.migration.NodeSetInUse;
+import dev.holdfast.operator.lock.migration.NodeSetSelector;
+import dev.holdfast.operator.lock.migration.ShardMigration;
+import dev.holdfast.operator.lock.migration.ShardMigration.LockLayout;
+import dev.holdfast.operator.lock.pause.PauseController;
 import dev.holdfast.operator.lock.pods.LockHolders;
 import dev.holdfast.operator.lock.pods.ShardClaims;
 import dev.holdfast.operator.lock.pods.TerminatedPodLeases;
+import dev.holdfast.operator.lock.routing.TrafficRouter;
+import dev.holdfast.operator.lock.status.DegradedCondition;
+import dev.holdfast.operator.lock.status.HolderStatus;
+import dev.holdfast.operator.lock.status.LockStatusWriter;
+import dev.holdfast.operator.lock.status.ModeSpecificStatus;
+import dev.holdfast.operator.lock.status.Outage;
+import dev.holdfast.operator.lock.status.OutageTimers;
+import dev.holdfast.operator.lock.status.ShardStatus;
 import dev.holdfast.operator.nodeset.NodeSetResolution;
 import dev.holdfast.operator.nodeset.NodeSetResolution.Waiting;
 import dev.holdfast.operator.nodeset.NodeSetSettings;
@@ -373,7 +386,7 @@ final class LockReconciliation {
                 .handover()
                 .filter(it -> it.isRequestedButNotYetInStatus(lock))
                 .isPresent()) {
-            requeueDelays.add(LockStatusWriter.CACHE_SYNC_DELAY);
+            requeueDelays.add(StatusPatch.CACHE_SYNC_DELAY);
         }
         return PreferredCondition.of(succession);
     }
@@ -424,7 +437,7 @@ final class LockReconciliation {
         boolean isWritten =
                 dependencies.statusWriter.write(lock, configurationSecret, shown, holders, crossClusterStatus, mode);
         if (!isWritten) {
-            requeueDelays.add(LockStatusWriter.CACHE_SYNC_DELAY);
+            requeueDelays.add(StatusPatch.CACHE_SYNC_DELAY);
         }
         if (!(shown instanceof NodeSetResolution.Ready ready && ready.hasQuorum())
                 || holders.allSidecarsWithoutQuorumSince().isPresent()) {

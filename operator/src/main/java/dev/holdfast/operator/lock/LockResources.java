@@ -10,8 +10,9 @@ import dev.holdfast.operator.api.Json;
 import dev.holdfast.operator.api.Labels;
 import dev.holdfast.operator.api.NodeSetNames;
 import dev.holdfast.operator.api.SecretStore;
-import dev.holdfast.operator.lock.ShardMigration.LockLayout;
-import io.fabric8.kubernetes.api.model.ContainerPort;
+import dev.holdfast.operator.lock.migration.ShardMigration.LockLayout;
+import dev.holdfast.operator.lock.routing.ServicePorts;
+import dev.holdfast.operator.lock.status.SettingsAppliedCondition;
 import io.fabric8.kubernetes.api.model.IntOrString;
 import io.fabric8.kubernetes.api.model.Pod;
 import io.fabric8.kubernetes.api.model.Secret;
@@ -22,8 +23,6 @@ import io.fabric8.kubernetes.api.model.ServicePort;
 import io.fabric8.kubernetes.api.model.ServicePortBuilder;
 import io.fabric8.kubernetes.api.model.discovery.v1.Endpoint;
 import io.fabric8.kubernetes.api.model.discovery.v1.EndpointBuilder;
-import io.fabric8.kubernetes.api.model.discovery.v1.EndpointPort;
-import io.fabric8.kubernetes.api.model.discovery.v1.EndpointPortBuilder;
 import io.fabric8.kubernetes.api.model.discovery.v1.EndpointSlice;
 import io.fabric8.kubernetes.api.model.discovery.v1.EndpointSliceBuilder;
 import io.fabric8.kubernetes.api.model.rbac.RoleBinding;
@@ -185,7 +184,7 @@ final class LockResources {
                 .withAddressType(isIpv6 ? "IPv6" : "IPv4")
                 .withEndpoints(endpoints)
                 .withPorts(exposed.ports().stream()
-                        .flatMap(port -> endpointPort(port, holders).stream())
+                        .flatMap(port -> ServicePorts.endpointPort(port, holders).stream())
                         .toList())
                 .build();
     }
@@ -225,32 +224,6 @@ final class LockResources {
                 .withUid(pod.getMetadata().getUid())
                 .endTargetRef()
                 .build());
-    }
-
-    /**
-     * Resolves a port of the Service to the port number that an EndpointSlice needs. A named target port is looked up
-     * in the holders' containers. Empty if none of them has it.
-     */
-    static Optional<EndpointPort> endpointPort(DistributedLockSpec.Port port, List<Pod> holders) {
-        IntOrString target = port.targetPort() == null ? new IntOrString(port.port()) : port.targetPort();
-        Optional<Integer> number = target.getIntVal() != null
-                ? Optional.of(target.getIntVal())
-                : holders.stream()
-                        .flatMap(pod -> containerPort(pod, target.getStrVal()).stream())
-                        .findFirst();
-        return number.map(resolved -> new EndpointPortBuilder()
-                .withName(port.name() == null ? "" : port.name())
-                .withPort(resolved)
-                .withProtocol("TCP")
-                .build());
-    }
-
-    private static Optional<Integer> containerPort(Pod pod, String name) {
-        return Stream.concat(pod.getSpec().getContainers().stream(), pod.getSpec().getInitContainers().stream())
-                .flatMap(container -> container.getPorts().stream())
-                .filter(port -> name.equals(port.getName()))
-                .map(ContainerPort::getContainerPort)
-                .findFirst();
     }
 
     /**

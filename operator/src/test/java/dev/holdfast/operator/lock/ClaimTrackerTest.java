@@ -2,7 +2,9 @@ package dev.holdfast.operator.lock;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.holdfast.operator.lock.migration.NodeSetInUse;
 import dev.holdfast.operator.lock.pods.LockHolders;
+import dev.holdfast.operator.lock.status.DegradedCondition;
 import dev.holdfast.operator.nodeset.redis.LockEntriesSnapshot;
 import dev.holdfast.operator.nodeset.redis.LockEntriesSnapshot.StoredLease;
 import io.fabric8.kubernetes.api.model.Pod;

@@ -5,6 +5,7 @@ import static org.awaitility.Awaitility.await;
 
 import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.RedisNodeSet;
+import dev.holdfast.operator.lock.migration.NodeSetInUse;
 import dev.holdfast.operator.lock.pods.LockHolders;
 import dev.holdfast.operator.nodeset.redis.LockAdmin;
 import dev.holdfast.operator.nodeset.redis.NodeClient;

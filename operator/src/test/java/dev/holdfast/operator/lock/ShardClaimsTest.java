@@ -13,6 +13,8 @@ import dev.holdfast.crds.DistributedLockStatus.Turn;
 import dev.holdfast.operator.lock.pods.LockHolders;
 import dev.holdfast.operator.lock.pods.LockHolders.HeldLease;
 import dev.holdfast.operator.lock.pods.ShardClaims;
+import dev.holdfast.operator.lock.status.LockHistory;
+import dev.holdfast.operator.lock.status.TermEndReasons;
 import io.fabric8.kubernetes.api.model.ContainerStateBuilder;
 import io.fabric8.kubernetes.api.model.Pod;
 import java.time.Instant;

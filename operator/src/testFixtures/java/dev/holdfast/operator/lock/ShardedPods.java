@@ -7,15 +7,15 @@ import io.fabric8.kubernetes.api.model.Pod;
 import io.fabric8.kubernetes.client.utils.Serialization;
 
 /** Builds the Shards lock {@code orders} and its pods in memory, without an API server. */
-final class ShardedPods {
+public final class ShardedPods {
 
-    static final String BEFORE_LOCK_CREATION = "2026-01-01T11:00:00Z";
-    static final String AFTER_LOCK_CREATION = "2026-01-01T13:00:00Z";
+    public static final String BEFORE_LOCK_CREATION = "2026-01-01T11:00:00Z";
+    public static final String AFTER_LOCK_CREATION = "2026-01-01T13:00:00Z";
 
     private ShardedPods() {}
 
     /** @param spec YAML in one line */
-    static DistributedLock lock(String spec) {
+    public static DistributedLock lock(String spec) {
         DistributedLock lock = new DistributedLock();
         lock.getMetadata().setName("orders");
         lock.getMetadata().setUid("uid");
@@ -25,14 +25,14 @@ final class ShardedPods {
     }
 
     /** @param note of the webhook, such as {@code orders=16} */
-    static Pod starting(String name, String created, String note) {
+    public static Pod starting(String name, String created, String note) {
         return Serialization.unmarshal("""
                 {"metadata":{"name":"%1$s","uid":"%1$s","creationTimestamp":"%2$s",
                   "annotations":{"holdfast.dev/shard-counts":"%3$s"}},"status":{"phase":"Pending"}}""".formatted(name, created, note), Pod.class);
     }
 
     /** Its sidecar has run since the pod was created. */
-    static Pod running(String name, String created, String note) {
+    public static Pod running(String name, String created, String note) {
         return starting(name, created, note)
                 .edit()
                 .editStatus()
@@ -48,7 +48,7 @@ final class ShardedPods {
     }
 
     /** Its condition is as old as the pod. */
-    static Pod owning(Pod pod, ShardReport report) {
+    public static Pod owning(Pod pod, ShardReport report) {
         return pod.edit()
                 .editMetadata()
                 .addToAnnotations("shards.holdfast.dev/orders", report.annotation())

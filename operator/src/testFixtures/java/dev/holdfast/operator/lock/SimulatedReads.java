@@ -3,6 +3,7 @@ package dev.holdfast.operator.lock;
 import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.operator.lock.FaultSchedule.Kind;
 import dev.holdfast.operator.lock.pods.LiveReads;
+import dev.holdfast.operator.lock.routing.Routing;
 import io.fabric8.kubernetes.api.model.Node;
 import io.fabric8.kubernetes.api.model.NodeBuilder;
 import io.fabric8.kubernetes.api.model.Pod;

@@ -3,12 +3,19 @@ package dev.holdfast.operator.lock;
 import static dev.holdfast.operator.lock.SimulatedApi.LOCK;
 
 import dev.holdfast.crds.DistributedLock;
+import dev.holdfast.operator.api.StatusPatch;
 import dev.holdfast.operator.lock.FaultSchedule.Exposure;
 import dev.holdfast.operator.lock.FaultSchedule.Kind;
 import dev.holdfast.operator.lock.clusters.CrossClusterStatus;
 import dev.holdfast.operator.lock.handover.OfflineHandoverRequester;
 import dev.holdfast.operator.lock.handover.Succession;
+import dev.holdfast.operator.lock.migration.NodeSetInUse;
 import dev.holdfast.operator.lock.pods.LockHolders;
+import dev.holdfast.operator.lock.routing.Routing;
+import dev.holdfast.operator.lock.routing.TrafficRouter;
+import dev.holdfast.operator.lock.status.DegradedCondition;
+import dev.holdfast.operator.lock.status.Outage;
+import dev.holdfast.operator.lock.status.OutageTimers;
 import io.fabric8.kubernetes.client.KubernetesClientException;
 import io.javaoperatorsdk.operator.processing.event.ResourceID;
 import java.time.Duration;
@@ -132,7 +139,7 @@ final class SimulatedReconciler {
         grace.ifPresent(this::requeue);
         var degraded = DegradedCondition.of(lock.getSpec(), holders, outage.filter(_ -> grace.isEmpty()));
         if (!writes.writeStatus(lock, holders, hasQuorum, degraded)) {
-            requeue(LockStatusWriter.CACHE_SYNC_DELAY);
+            requeue(StatusPatch.CACHE_SYNC_DELAY);
         }
         if (!hasQuorum) {
             requeue(POLL_INTERVAL);

@@ -3,6 +3,7 @@ package dev.holdfast.operator.lock;
 import dev.holdfast.crds.DistributedLockStatus;
 import dev.holdfast.operator.lock.FaultSchedule.Exposure;
 import dev.holdfast.operator.lock.FaultSchedule.Kind;
+import dev.holdfast.operator.lock.status.DegradedCondition;
 import io.fabric8.kubernetes.api.model.Pod;
 import java.util.ArrayList;
 import java.util.HashMap;

@@ -2,10 +2,21 @@ package dev.holdfast.sidecar.http;
 
 import dev.holdfast.redlock.internal.election.InternalElection;
 import dev.holdfast.redlock.internal.shards.Shards;
+import dev.holdfast.sidecar.http.keys.DaprRoutes;
+import dev.holdfast.sidecar.http.keys.LeaseRoutes;
+import dev.holdfast.sidecar.http.keys.MutexRoutes;
+import dev.holdfast.sidecar.http.leader.ClusterHolderRoutes;
+import dev.holdfast.sidecar.http.leader.LeaderElectorRoutes;
+import dev.holdfast.sidecar.http.leader.LeaderRoutes;
+import dev.holdfast.sidecar.http.leader.ProcessRoutes;
+import dev.holdfast.sidecar.http.locks.Locks;
+import dev.holdfast.sidecar.http.locks.WorkerSettings;
+import dev.holdfast.sidecar.http.server.Connections;
+import dev.holdfast.sidecar.http.server.HostHeaderPolicy;
+import dev.holdfast.sidecar.http.server.Problem;
+import dev.holdfast.sidecar.http.server.Routes;
 import dev.holdfast.sidecar.mutex.KeyLeaseRegistry;
 import dev.holdfast.sidecar.mutex.Mutex;
-import dev.holdfast.sidecar.workers.WorkerCoordinator;
-import dev.holdfast.sidecar.workers.WorkerReport;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import io.vertx.core.buffer.Buffer;
@@ -17,11 +28,8 @@ import java.io.InputStream;
 import java.io.UncheckedIOException;
 import java.net.InetAddress;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
-import java.util.function.BiConsumer;
-import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 
 /** The HTTP server for the application's lock API. In a pod, it listens on the loopback address only. */
@@ -50,26 +58,6 @@ public final class ApiServer {
     private final Routes routes;
     private final ClusterHolderRoutes clusterHolderRoutes;
     private volatile HostHeaderPolicy hostHeaderPolicy = HostHeaderPolicy.POD;
-
-    /**
-     * The settings and callbacks for tracking workers, which are the loops in the application that poll a lock and do
-     * its work.
-     *
-     * @param leaderLockKind what happens to the term of a Leader lock when its worker is gone
-     * @param savedHistoriesByLock the worker history that a previous sidecar process of this pod has saved, by lock name
-     * @param isCpuStarved whether the sidecar is currently starved of CPU
-     * @param unhealthyReasonOfLock returns why the {@code appHealth} check of the named lock fails; empty if it does not
-     * @param onWorkerReport called on the event loop with the lock name, whenever the state of that lock's workers changes
-     */
-    public record WorkerSettings(
-            WorkerCoordinator.LockKind leaderLockKind,
-            Map<String, WorkerReport.History> savedHistoriesByLock,
-            BooleanSupplier isCpuStarved,
-            Function<String, Optional<String>> unhealthyReasonOfLock,
-            BiConsumer<String, WorkerReport> onWorkerReport) {
-        static final WorkerSettings DEFAULT = new WorkerSettings(
-                WorkerCoordinator.LockKind.LEADER, Map.of(), () -> false, _ -> Optional.empty(), (_, _) -> {});
-    }
 
     /**
      * Creates a server that does not listen yet. Create it before the elections start, so that it misses no events.

@@ -1,6 +1,5 @@
 package dev.holdfast.sidecar.mutex;
 
-import dev.holdfast.sidecar.request.BadRequestException;
 import java.net.URLDecoder;
 import java.nio.charset.StandardCharsets;
 import java.security.MessageDigest;

@@ -5,7 +5,6 @@ import dev.holdfast.redlock.Lease.Renewal;
 import dev.holdfast.sidecar.mutex.KeyLease.EndReason;
 import dev.holdfast.sidecar.mutex.KeyLease.ReleaseResult;
 import dev.holdfast.sidecar.mutex.Mutex.AcquireOptions;
-import dev.holdfast.sidecar.request.BadRequestException;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Comparator;

@@ -9,7 +9,6 @@ import dev.holdfast.redlock.Lock;
 import dev.holdfast.redlock.Tick;
 import dev.holdfast.redlock.internal.lease.InternalLease;
 import dev.holdfast.sidecar.mutex.Mutex.AcquireOptions;
-import dev.holdfast.sidecar.request.BadRequestException;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Collections;

@@ -12,7 +12,6 @@ import dev.holdfast.redlock.internal.InternalRedlock;
 import dev.holdfast.redlock.internal.acquire.InternalContender;
 import dev.holdfast.redlock.internal.lease.InternalLease;
 import dev.holdfast.redlock.internal.store.SavedLeases;
-import dev.holdfast.sidecar.request.BadRequestException;
 import java.time.Duration;
 import java.util.Collections;
 import java.util.LinkedHashMap;

@@ -4,7 +4,7 @@ import static dev.holdfast.sidecar.http.ApiFixture.assertProblem;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.kit.FreePorts;
-import dev.holdfast.sidecar.http.ApiServer.WorkerSettings;
+import dev.holdfast.sidecar.http.locks.WorkerSettings;
 import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
 import java.net.InetAddress;

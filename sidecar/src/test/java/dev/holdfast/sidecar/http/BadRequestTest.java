@@ -12,6 +12,9 @@ import dev.holdfast.redlock.internal.InternalRedlock;
 import dev.holdfast.redlock.internal.election.InternalElection;
 import dev.holdfast.redlock.internal.redis.RedisCluster;
 import dev.holdfast.redlock.internal.shards.Shards;
+import dev.holdfast.sidecar.http.locks.WorkerSettings;
+import dev.holdfast.sidecar.http.server.Connections;
+import dev.holdfast.sidecar.http.server.Routes;
 import dev.holdfast.sidecar.mutex.KeyLeaseRegistry;
 import dev.holdfast.sidecar.mutex.Mutex;
 import io.vertx.core.Future;
@@ -71,7 +74,7 @@ class BadRequestTest {
                         mutexes,
                         List.of(new Shards(redlock, Lock.named("jobs", ofSeconds(2)), 4, "", system)),
                         keyLeaseRegistry,
-                        ApiServer.WorkerSettings.DEFAULT)
+                        WorkerSettings.DEFAULT)
                 .listen(0));
     }
 

@@ -9,7 +9,7 @@ import dev.holdfast.redlock.Lock;
 import dev.holdfast.redlock.SystemEnvironment;
 import dev.holdfast.redlock.internal.InternalRedlock;
 import dev.holdfast.redlock.internal.protocol.LeaseTiming;
-import dev.holdfast.sidecar.http.ApiServer.WorkerSettings;
+import dev.holdfast.sidecar.http.locks.WorkerSettings;
 import dev.holdfast.sidecar.mutex.KeyLeaseRegistry;
 import dev.holdfast.sidecar.mutex.Mutex;
 import io.vertx.core.json.JsonObject;

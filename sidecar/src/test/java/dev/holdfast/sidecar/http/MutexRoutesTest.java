@@ -13,7 +13,7 @@ import dev.holdfast.redlock.Tick;
 import dev.holdfast.redlock.internal.InternalRedlock;
 import dev.holdfast.redlock.internal.protocol.LeaseTiming;
 import dev.holdfast.redlock.internal.redis.RedisEngines;
-import dev.holdfast.sidecar.http.ApiServer.WorkerSettings;
+import dev.holdfast.sidecar.http.locks.WorkerSettings;
 import dev.holdfast.sidecar.mutex.KeyLeaseRegistry;
 import dev.holdfast.sidecar.mutex.Mutex;
 import io.vertx.core.json.JsonObject;

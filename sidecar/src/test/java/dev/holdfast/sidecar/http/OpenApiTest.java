@@ -6,7 +6,7 @@ import static org.awaitility.Awaitility.await;
 import dev.holdfast.kit.FreePorts;
 import dev.holdfast.redlock.Lock;
 import dev.holdfast.redlock.internal.election.InternalElection;
-import dev.holdfast.sidecar.http.ApiServer.WorkerSettings;
+import dev.holdfast.sidecar.http.locks.WorkerSettings;
 import dev.holdfast.sidecar.workers.WorkerCoordinator;
 import io.vertx.core.json.JsonObject;
 import java.net.InetAddress;

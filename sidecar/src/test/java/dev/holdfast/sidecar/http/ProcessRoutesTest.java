@@ -8,7 +8,7 @@ import dev.holdfast.kit.FreePorts;
 import dev.holdfast.redlock.Lock;
 import dev.holdfast.redlock.internal.election.ActiveTerm;
 import dev.holdfast.redlock.internal.election.InternalElection;
-import dev.holdfast.sidecar.http.ApiServer.WorkerSettings;
+import dev.holdfast.sidecar.http.locks.WorkerSettings;
 import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
 import java.io.IOException;

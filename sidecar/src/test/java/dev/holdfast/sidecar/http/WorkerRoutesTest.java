@@ -11,6 +11,7 @@ import dev.holdfast.redlock.election.Leadership;
 import dev.holdfast.redlock.internal.election.InternalElection;
 import dev.holdfast.redlock.internal.protocol.Standing;
 import dev.holdfast.redlock.internal.shards.Shards;
+import dev.holdfast.sidecar.http.locks.WorkerSettings;
 import dev.holdfast.sidecar.workers.WorkerCoordinator;
 import dev.holdfast.sidecar.workers.WorkerReport;
 import dev.holdfast.sidecar.workers.WorkerReport.Status;
@@ -68,7 +69,7 @@ class WorkerRoutesTest {
         LeaderPod(Duration lease) throws Exception {
             election = new InternalElection(pods.cluster.client("pod-c"), Lock.named("lock-" + ++locks, lease));
             path = "/v1/locks/" + election.lock();
-            var settings = new ApiServer.WorkerSettings(
+            var settings = new WorkerSettings(
                     WorkerCoordinator.LockKind.LEADER, Map.of(), () -> lacksCpu, _ -> Optional.empty(), this::onReport);
             api = new ApiServer(
                     pods.vertx, "pod-c", List.of(election), List.of(), List.of(), pods.keyLeaseRegistry, settings);

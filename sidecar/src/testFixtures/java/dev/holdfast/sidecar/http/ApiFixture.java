@@ -34,37 +34,37 @@ import java.util.concurrent.TimeUnit;
  * A fixture for HTTP API tests: two pods with Leader and Mutex locks on real Redis nodes. Initially pod-a is the
  * leader, and pod-b is the standby.
  */
-final class ApiFixture {
+public final class ApiFixture {
 
-    static final Duration LEASE = Duration.ofSeconds(2);
+    public static final Duration LEASE = Duration.ofSeconds(2);
 
     /** The maxHold of the lock {@code bounded}. */
     static final Duration MAX_HOLD = Duration.ofSeconds(3);
 
     /** How many calls may wait or stream in a pod. So few that tests can reach the limit. */
-    static final int MAX_WAITING_CALLS = 4;
+    public static final int MAX_WAITING_CALLS = 4;
 
     /** How many keys a pod may hold. Fewer than {@link #MAX_WAITING_CALLS}, so that tests can reach this limit as well. */
-    static final int MAX_KEYS = 3;
+    public static final int MAX_KEYS = 3;
 
     final HttpClient client = HttpClient.newHttpClient();
-    final Vertx vertx = Vertx.vertx();
-    final RedisCluster cluster;
-    final int portOfA = FreePorts.pair();
-    final int portOfB = FreePorts.pair();
-    final InternalElection a;
-    final InternalElection b;
+    public final Vertx vertx = Vertx.vertx();
+    public final RedisCluster cluster;
+    public final int portOfA = FreePorts.pair();
+    public final int portOfB = FreePorts.pair();
+    public final InternalElection a;
+    public final InternalElection b;
     final ApiServer api;
     final KeyLeaseRegistry keyLeaseRegistry;
 
     private final SystemEnvironment system = new SystemEnvironment();
     /** The elections for the lock {@code teams}, which both pods may hold. */
-    final List<InternalElection> teams = new ArrayList<>();
+    public final List<InternalElection> teams = new ArrayList<>();
 
     private final ApiServer apiOfB;
     private final KeyLeaseRegistry leasesOfB;
 
-    ApiFixture() throws Exception {
+    public ApiFixture() throws Exception {
         this(MAX_WAITING_CALLS, MAX_KEYS, LEASE);
     }
 
@@ -75,7 +75,7 @@ final class ApiFixture {
      * @param keys how many keys a pod may hold
      * @param leaseOfKeys the lease duration of the lock {@code orders}
      */
-    ApiFixture(int waiting, int keys, Duration leaseOfKeys) throws Exception {
+    public ApiFixture(int waiting, int keys, Duration leaseOfKeys) throws Exception {
         cluster = new RedisCluster(3, leaseOfKeys);
         keyLeaseRegistry = new KeyLeaseRegistry(system, Clock.systemUTC(), (_, _) -> {}, keys);
         leasesOfB = new KeyLeaseRegistry(system, Clock.systemUTC(), (_, _) -> {}, keys);
@@ -116,14 +116,14 @@ final class ApiFixture {
         return server;
     }
 
-    void awaitHeld(int port) throws Exception {
+    public void awaitHeld(int port) throws Exception {
         while (get(port, "/v1/locks/payments/held").statusCode() != 200) {
             Thread.sleep(10);
         }
     }
 
     /** Makes pod-a the holder, and pod-b a follower that knows it. */
-    void makePodALeader() throws Exception {
+    public void makePodALeader() throws Exception {
         if (!held(portOfA)) {
             resign(portOfB, "20s");
             awaitHeld(portOfA);
@@ -138,7 +138,7 @@ final class ApiFixture {
         return get(port, "/v1/locks/payments/held").statusCode() == 200;
     }
 
-    HttpResponse<String> resign(int port, String standDown) throws Exception {
+    public HttpResponse<String> resign(int port, String standDown) throws Exception {
         return post(
                 port,
                 "/v1/locks/payments/resign",
@@ -149,15 +149,15 @@ final class ApiFixture {
         return URI.create("http://127.0.0.1:" + port + path);
     }
 
-    HttpResponse<String> get(int port, String path) throws Exception {
+    public HttpResponse<String> get(int port, String path) throws Exception {
         return client.send(HttpRequest.newBuilder(uri(port, path)).build(), BodyHandlers.ofString());
     }
 
-    CompletableFuture<HttpResponse<String>> getAsync(int port, String path) {
+    public CompletableFuture<HttpResponse<String>> getAsync(int port, String path) {
         return client.sendAsync(HttpRequest.newBuilder(uri(port, path)).build(), BodyHandlers.ofString());
     }
 
-    HttpResponse<String> post(int port, String path, String body) throws Exception {
+    public HttpResponse<String> post(int port, String path, String body) throws Exception {
         return client.send(postRequest(port, path, body), BodyHandlers.ofString());
     }
 
@@ -215,11 +215,11 @@ final class ApiFixture {
         return keyLeaseRegistry.heldLeases().stream().findAny();
     }
 
-    EventReader events(int port, String path) throws Exception {
+    public EventReader events(int port, String path) throws Exception {
         return new EventReader(client, uri(port, path));
     }
 
-    static void assertProblem(HttpResponse<String> response, int status, String detail) {
+    public static void assertProblem(HttpResponse<String> response, int status, String detail) {
         assertThat(response.statusCode()).isEqualTo(status);
         assertThat(response.headers().firstValue("content-type")).hasValue("application/problem+json");
         JsonObject problem = new JsonObject(response.body());
@@ -227,7 +227,7 @@ final class ApiFixture {
         assertThat(problem.getString("detail")).contains(detail);
     }
 
-    void close() throws Exception {
+    public void close() throws Exception {
         a.close();
         b.close();
         teams.forEach(InternalElection::close);

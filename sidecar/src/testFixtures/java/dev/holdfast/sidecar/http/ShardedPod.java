@@ -5,7 +5,7 @@ import dev.holdfast.redlock.Lock;
 import dev.holdfast.redlock.SystemEnvironment;
 import dev.holdfast.redlock.internal.InternalRedlock;
 import dev.holdfast.redlock.internal.shards.Shards;
-import dev.holdfast.sidecar.http.ApiServer.WorkerSettings;
+import dev.holdfast.sidecar.http.locks.WorkerSettings;
 import io.vertx.core.Future;
 import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
@@ -20,17 +20,17 @@ import java.util.stream.IntStream;
  * An additional pod on the fixture's Redis nodes, with one lock of mode Shards. It validates each response against the
  * OpenAPI description.
  */
-final class ShardedPod implements AutoCloseable {
+public final class ShardedPod implements AutoCloseable {
 
-    final int port = FreePorts.pair();
-    final Shards shards;
-    final ApiServer api;
-    final String path;
+    public final int port = FreePorts.pair();
+    public final Shards shards;
+    public final ApiServer api;
+    public final String path;
 
     private final ApiFixture pods;
     private final OpenApi openApi;
 
-    ShardedPod(ApiFixture pods, String pod, String lock, int count, Duration lease) throws Exception {
+    public ShardedPod(ApiFixture pods, String pod, String lock, int count, Duration lease) throws Exception {
         InternalRedlock redlock = pods.cluster.client(pod);
         this.pods = pods;
         this.path = "/v1/locks/" + lock;
@@ -46,13 +46,13 @@ final class ShardedPod implements AutoCloseable {
         shards.start();
     }
 
-    JsonObject poll(String query) throws Exception {
+    public JsonObject poll(String query) throws Exception {
         return new JsonObject(
                 checked("GET /v1/locks/{lock}", pods.get(port, path + query)).body());
     }
 
     /** Asks until the answer matches. */
-    JsonObject await(String query, Predicate<JsonObject> wanted) throws Exception {
+    public JsonObject await(String query, Predicate<JsonObject> wanted) throws Exception {
         JsonObject state = poll(query);
         while (!wanted.test(state)) {
             Thread.sleep(20);
@@ -62,27 +62,27 @@ final class ShardedPod implements AutoCloseable {
     }
 
     /** Asks until this pod has all shards. */
-    JsonObject awaitAllShards() throws Exception {
+    public JsonObject awaitAllShards() throws Exception {
         return await("", ShardedPod::hasAllShards);
     }
 
     /** The lock in the list of all locks. */
-    JsonObject listEntry() throws Exception {
+    public JsonObject listEntry() throws Exception {
         return new JsonArray(
                         checked("GET /v1/locks", pods.get(port, "/v1/locks")).body())
                 .getJsonObject(0);
     }
 
-    HttpResponse<String> resign(String body) throws Exception {
+    public HttpResponse<String> resign(String body) throws Exception {
         return checked("POST /v1/locks/{lock}/resign", pods.post(port, path + "/resign", body));
     }
 
-    EventReader events() throws Exception {
+    public EventReader events() throws Exception {
         return pods.events(port, path + "/events");
     }
 
     /** Fails unless an event has the fields of an answer. */
-    void check(EventReader.Event event) {
+    public void check(EventReader.Event event) {
         openApi.check(
                 "GET /v1/locks/{lock}", 200, "application/json", event.data().encode());
     }
@@ -96,12 +96,12 @@ final class ShardedPod implements AutoCloseable {
         return answer;
     }
 
-    static boolean hasAllShards(JsonObject state) {
+    public static boolean hasAllShards(JsonObject state) {
         return state.containsKey("of") && state.getJsonArray("shards").size() == state.getInteger("of");
     }
 
     /** One field of each shard in {@code shards} or {@code leaving}. */
-    static List<Long> fieldValues(JsonObject state, String list, String field) {
+    public static List<Long> fieldValues(JsonObject state, String list, String field) {
         JsonArray shards = state.getJsonArray(list);
         return IntStream.range(0, shards.size())
                 .mapToObj(at -> shards.getJsonObject(at).getLong(field))

@@ -54,7 +54,8 @@ class JedisVersionsTest {
         Set<String> missing = new TreeSet<>();
         try (FileSystem jar = FileSystems.newFileSystem(jedis);
                 Stream<Path> files = Files.walk(CLASSES.resolve("dev/holdfast/redlock"))) {
-            for (Path file : files.filter(path -> path.toString().endsWith(".class")).toList()) {
+            for (Path file :
+                    files.filter(path -> path.toString().endsWith(".class")).toList()) {
                 for (PoolEntry entry : ClassFile.of().parse(file).constantPool()) {
                     if (entry instanceof MemberRefEntry member
                             && member.owner().asInternalName().matches("redis/clients/.*|.*/NodeConnection")

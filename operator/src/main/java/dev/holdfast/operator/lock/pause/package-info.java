@@ -1,0 +1,5 @@
+/** Pauses and resumes a lock on its Redis nodes. */
+@NullMarked
+package dev.holdfast.operator.lock.pause;
+
+import org.jspecify.annotations.NullMarked;
