@@ -30,7 +30,7 @@ public record ConditionMessage(int nextShards, Set<Flag> flags, String report) {
      * How many characters of a pod condition's message operators read. A message may be longer, so everything that an
      * operator parses must lie within this prefix.
      */
-    public static final int LONGEST = 160;
+    public static final int MAX_LENGTH = 160;
 
     /** The text that reports {@link PodContract#FORMAT}, for the chart's check before an upgrade. It follows the flags. */
     private static final String FORMAT_NUMBER = "format " + PodContract.FORMAT + ", ";
@@ -107,12 +107,12 @@ public record ConditionMessage(int nextShards, Set<Flag> flags, String report) {
 
     /**
      * Creates the message of a pod that holds a Leader lock. It ends with the fencing token, and operators read only
-     * the first {@link #LONGEST} characters. So the format number, and then optional flags, are dropped until the
+     * the first {@link #MAX_LENGTH} characters. So the format number, and then optional flags, are dropped until the
      * whole message fits.
      */
     public static ConditionMessage of(String lock, HoldReport hold, Set<Flag> flags) {
         ConditionMessage complete = new ConditionMessage(0, flags, FORMAT_NUMBER + hold.message(lock));
-        if (complete.text().length() <= LONGEST) {
+        if (complete.text().length() <= MAX_LENGTH) {
             return complete;
         }
         ConditionMessage message = new ConditionMessage(0, flags, hold.message(lock));
@@ -124,7 +124,7 @@ public record ConditionMessage(int nextShards, Set<Flag> flags, String report) {
                 Flag.HAND_OVER_TIMEOUT,
                 Flag.OVERDUE,
                 Flag.AWAITING_WORK)) {
-            message = message.text().length() <= LONGEST ? message : message.retainFlags(flag -> flag != droppable);
+            message = message.text().length() <= MAX_LENGTH ? message : message.retainFlags(flag -> flag != droppable);
         }
         return message;
     }
@@ -160,14 +160,14 @@ public record ConditionMessage(int nextShards, Set<Flag> flags, String report) {
 
     /**
      * Returns a copy in which the sidecar confirms that it has applied this revision of the lock's settings. Call it
-     * last, because it adds nothing if the message would then exceed {@link #LONGEST}.
+     * last, because it adds nothing if the message would then exceed {@link #MAX_LENGTH}.
      *
      * @param revision the result of {@link LockFile#revisionIn}. It is empty under an operator of format 7, which
      *     therefore gets the messages that it expects
      */
     public ConditionMessage withRevision(Optional<String> revision) {
         return revision.map(it -> new ConditionMessage(nextShards, flags, "settings " + it + ", " + report))
-                .filter(message -> message.text().length() <= LONGEST)
+                .filter(message -> message.text().length() <= MAX_LENGTH)
                 .orElse(this);
     }
 

@@ -48,7 +48,7 @@ public record LockFile(
         Optional<Duration> handOverTimeout) {
 
     /** The maximum number of shards of a lock. */
-    public static final int MOST_SHARDS = 64;
+    public static final int MAX_SHARDS = 64;
 
     /** The file name extension of lock files. */
     public static final String SUFFIX = ".json";
@@ -265,8 +265,8 @@ public record LockFile(
                         : Optional.empty(),
                 json.optionalString("idleUntil").flatMap(IdleUntil::parse),
                 json.has("handOverTimeout") ? Optional.of(json.requiredDuration("handOverTimeout")) : Optional.empty());
-        if (file.mode == LockMode.Shards && (file.shards < 2 || file.shards > MOST_SHARDS)) {
-            throw new IllegalArgumentException("shards is " + file.shards + "; set 2 to " + MOST_SHARDS);
+        if (file.mode == LockMode.Shards && (file.shards < 2 || file.shards > MAX_SHARDS)) {
+            throw new IllegalArgumentException("shards is " + file.shards + "; set 2 to " + MAX_SHARDS);
         }
         return file;
     }
@@ -291,7 +291,7 @@ public record LockFile(
 
     /** Extracts the shard count, even from a file that this version cannot fully parse. */
     public static Optional<Integer> shardsIn(Map<?, ?> fields) {
-        return fields.get("shards") instanceof Integer shards && shards >= 2 && shards <= MOST_SHARDS
+        return fields.get("shards") instanceof Integer shards && shards >= 2 && shards <= MAX_SHARDS
                 ? Optional.of(shards)
                 : Optional.empty();
     }

@@ -24,7 +24,7 @@ public final class PodContract {
     public static final String LOCKS_ANNOTATION = "holdfast.dev/locks";
 
     /** The maximum number of locks per pod. */
-    public static final int MOST_LOCKS = 64;
+    public static final int MAX_LOCKS = 64;
 
     /** The pod annotation that sets when the application's containers start. Its value is a {@link Start}. */
     public static final String START_ANNOTATION = "holdfast.dev/start";

@@ -10,7 +10,7 @@ public final class Preference {
      * The maximum number of entries in {@code prefer}. Each additional entry would delay a takeover by the least
      * preferred pods.
      */
-    public static final int MOST_ENTRIES = 4;
+    public static final int MAX_ENTRIES = 4;
 
     private Preference() {}
 
@@ -25,6 +25,6 @@ public final class Preference {
                 && !labels.entrySet().containsAll(prefer.get(rank).entrySet())) {
             rank++;
         }
-        return Math.min(rank, MOST_ENTRIES);
+        return Math.min(rank, MAX_ENTRIES);
     }
 }

@@ -101,7 +101,7 @@ class ConditionMessageTest {
             assertThat(readBack(ConditionMessage.of(lock, hold, flags), expected)
                             .hold())
                     .contains(hold);
-            assertThat(expected).hasSizeLessThanOrEqualTo(ConditionMessage.LONGEST);
+            assertThat(expected).hasSizeLessThanOrEqualTo(ConditionMessage.MAX_LENGTH);
         }
         assertThat(shortened).isPositive();
     }
@@ -169,7 +169,7 @@ class ConditionMessageTest {
             String ofHolder = ConditionMessage.of(name(), hold, flags).text();
             ConditionMessage ofStandby = ConditionMessage.of(report, flags);
 
-            assertThat(ofHolder).hasSizeLessThanOrEqualTo(ConditionMessage.LONGEST);
+            assertThat(ofHolder).hasSizeLessThanOrEqualTo(ConditionMessage.MAX_LENGTH);
             assertThat(ConditionMessage.parse(ofHolder).flags()).contains(ofApplication);
             assertThat(HoldReport.parseFromMessage(ofHolder)).contains(hold);
             assertThat(ConditionMessage.parse(ofStandby.text())).isEqualTo(ofStandby);
@@ -184,7 +184,7 @@ class ConditionMessageTest {
 
         String text = ConditionMessage.of("x".repeat(63), hold, flags).text();
 
-        assertThat(text).hasSizeLessThanOrEqualTo(ConditionMessage.LONGEST);
+        assertThat(text).hasSizeLessThanOrEqualTo(ConditionMessage.MAX_LENGTH);
         assertThat(ConditionMessage.parse(text).flags()).contains(Flag.AWAITING_WORK, Flag.OVERDUE);
         assertThat(ConditionMessage.parse(text).hold()).contains(hold);
     }
@@ -203,7 +203,7 @@ class ConditionMessageTest {
             ConditionMessage read =
                     ConditionMessage.parse(plain.withRevision(revision).text());
 
-            boolean fits = plain.text().length() + "settings 0123abcd, ".length() <= ConditionMessage.LONGEST;
+            boolean fits = plain.text().length() + "settings 0123abcd, ".length() <= ConditionMessage.MAX_LENGTH;
             omitted += fits ? 0 : 1;
             assertThat(read.revision()).isEqualTo(revision.filter(_ -> fits));
             assertThat(read)
@@ -234,7 +234,7 @@ class ConditionMessageTest {
                     .withRevision(Optional.of("0123abcd"))
                     .text();
 
-            assertThat(text).hasSizeLessThanOrEqualTo(ConditionMessage.LONGEST);
+            assertThat(text).hasSizeLessThanOrEqualTo(ConditionMessage.MAX_LENGTH);
             assertThat(ConditionMessage.parse(text).stuckKeyHolder()).isEqualTo(holder);
             assertThat(ConditionMessage.parse(text).revision()).contains("0123abcd");
         }
@@ -269,7 +269,7 @@ class ConditionMessageTest {
                 .readyFor(64)
                 .text();
 
-        assertThat(text).contains("format 8").hasSizeLessThanOrEqualTo(ConditionMessage.LONGEST);
+        assertThat(text).contains("format 8").hasSizeLessThanOrEqualTo(ConditionMessage.MAX_LENGTH);
         assertThat(ConditionMessage.parse(text).connectionFailure()).contains(failure);
     }
 

@@ -47,7 +47,7 @@ class ShardReportTest {
     }
 
     private ShardReport any() {
-        int of = random.nextInt(2, LockFile.MOST_SHARDS + 1);
+        int of = random.nextInt(2, LockFile.MAX_SHARDS + 1);
         return new ShardReport(
                 of,
                 IntStream.range(0, of)

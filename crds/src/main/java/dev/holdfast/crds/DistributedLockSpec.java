@@ -94,7 +94,7 @@ public record DistributedLockSpec(
                         + " surplus holders hand over when the change has reached their sidecars, which the condition SettingsApplied shows.")
         @Default("1")
         @Min(1)
-        @Max(MOST_HOLDERS)
+        @Max(MAX_HOLDERS)
         int holders,
 
         @JsonPropertyDescription(
@@ -175,7 +175,7 @@ public record DistributedLockSpec(
                         + " the number, the lock pauses until the current work on all shards has finished. No pod"
                         + " restarts. Required in mode Shards, and not allowed in other modes.")
         @Min(2)
-        @Max(LockFile.MOST_SHARDS)
+        @Max(LockFile.MAX_SHARDS)
         @Nullable
         Integer shards,
 
@@ -184,7 +184,7 @@ public record DistributedLockSpec(
                         + " rank is the first entry whose labels it all has. Pods that match no entry come last, but"
                         + " can still hold the lock. The lock moves to a pod with a better rank once that pod has"
                         + " been ready for 5 minutes. Only for mode Leader with one holder.")
-        @Size(max = Preference.MOST_ENTRIES)
+        @Size(max = Preference.MAX_ENTRIES)
         @ValidationRule(
                 value = "self.all(labels, size(labels) > 0)",
                 message = "each entry of prefer needs a label, such as size: large")
@@ -256,13 +256,13 @@ public record DistributedLockSpec(
     public static final Duration DEFAULT_LEASE = Duration.ofSeconds(10);
 
     /** The minimum {@code leaseDuration}. */
-    public static final Duration SHORTEST_LEASE = Duration.ofSeconds(1);
+    public static final Duration MIN_LEASE = Duration.ofSeconds(1);
 
     /** The maximum {@code leaseDuration}. */
-    public static final Duration LONGEST_LEASE = Duration.ofMinutes(10);
+    public static final Duration MAX_LEASE = Duration.ofMinutes(10);
 
     /** The maximum value of {@code holders}. */
-    public static final int MOST_HOLDERS = 50;
+    public static final int MAX_HOLDERS = 50;
 
     /** Applies the defaults. The API server fills in most of them, but a resource that is read from a file has none. */
     public DistributedLockSpec {

@@ -1,6 +1,6 @@
 package dev.holdfast.crds;
 
-import static dev.holdfast.crds.DistributedLockStatus.MOST_DEGRADED_PODS;
+import static dev.holdfast.crds.DistributedLockStatus.MAX_DEGRADED_PODS;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.annotation.JsonPropertyDescription;
@@ -57,9 +57,9 @@ public record DistributedLockStatus(
                         + " one fencing token. For a lock with many holders, the list has all current terms and at"
                         + " least the last 10 past terms. In mode Shards, it has all current terms and the last 32"
                         + " past terms. Absent in mode Mutex.")
-        @Size(max = LONGEST_HISTORY)
+        @Size(max = MAX_HISTORY)
         @Nullable
-        List<Turn> history,
+        List<TermRecord> history,
 
         @JsonPropertyDescription(
                 "Whether the Redis nodes may still have the lock's pause marker. True from the beginning"
@@ -92,12 +92,12 @@ public record DistributedLockStatus(
 
         @JsonPropertyDescription("The pods that the condition Degraded is about, sorted by name. The condition's reason"
                 + " says what is wrong with them. Absent if that reason is NoHealthyPod.")
-        @Size(max = MOST_DEGRADED_PODS)
+        @Size(max = MAX_DEGRADED_PODS)
         @Nullable
         List<String> degradedPods) {
 
     /** The maximum number of entries in {@code degradedPods}. */
-    public static final int MOST_DEGRADED_PODS = 32;
+    public static final int MAX_DEGRADED_PODS = 32;
 
     /** The number of terms that {@code history} normally keeps. */
     public static final int TURNS = 20;
@@ -109,14 +109,14 @@ public record DistributedLockStatus(
      * The minimum number of ended terms that {@code history} keeps in mode Shards. It exceeds {@link #ENDED_TURNS},
      * because stopping one pod ends many terms.
      */
-    public static final int ENDED_SHARD_TURNS = 32;
+    public static final int ENDED_SHARD_TERMS = 32;
 
     /**
      * The maximum number of entries in {@code history}: one running term for each possible shard, plus the ended terms
      * that are always kept. That also suffices for a lock without shards, because the limit for holders is lower than
      * that for shards.
      */
-    public static final int LONGEST_HISTORY = LockFile.MOST_SHARDS + ENDED_SHARD_TURNS;
+    public static final int MAX_HISTORY = LockFile.MAX_SHARDS + ENDED_SHARD_TERMS;
 
     public DistributedLockStatus {
         conditions = conditions == null ? List.of() : List.copyOf(conditions);
@@ -182,7 +182,7 @@ public record DistributedLockStatus(
 
     /** A term: the period during which one pod held the lock with one fencing token. */
     @JsonInclude(JsonInclude.Include.NON_NULL)
-    public record Turn(
+    public record TermRecord(
             @JsonPropertyDescription("The pod that held the lock. A pod of another cluster is written as pod.cluster.")
             @Size(max = 320)
             String pod,
@@ -217,7 +217,7 @@ public record DistributedLockStatus(
          * Interns the strings to save memory. The operator keeps each lock in several caches, and terms repeat the same
          * values.
          */
-        public Turn {
+        public TermRecord {
             pod = pod == null ? "" : pod.intern();
             since = since == null ? "" : since.intern();
             until = until == null ? null : until.intern();

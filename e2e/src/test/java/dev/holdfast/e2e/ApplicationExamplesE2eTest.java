@@ -134,12 +134,12 @@ class ApplicationExamplesE2eTest extends NamespacePerExample {
                 .until(() -> pods.all().size() == 2
                         && pods.all().stream().allMatch(pod -> prints(pods, pod).size() >= 3));
 
-        List<Turn> turns = pods.lines().stream()
+        List<TermRecord> turns = pods.lines().stream()
                 .filter(line -> line.contains(" prints "))
-                .map(Turn::of)
-                .sorted(Comparator.comparingLong(Turn::token))
+                .map(TermRecord::of)
+                .sorted(Comparator.comparingLong(TermRecord::token))
                 .toList();
-        assertThat(turns).extracting(Turn::token).doesNotHaveDuplicates();
+        assertThat(turns).extracting(TermRecord::token).doesNotHaveDuplicates();
         for (int i = 1; i < turns.size(); i++) {
             Duration between =
                     Duration.between(turns.get(i - 1).at(), turns.get(i).at());
@@ -150,16 +150,16 @@ class ApplicationExamplesE2eTest extends NamespacePerExample {
 
         // This kills the whole container while it prints. The key must not stay held until its lease expires.
         long seen = turns.getLast().token();
-        Turn latest = Turn.of(pods.awaitLine(
+        TermRecord latest = TermRecord.of(pods.awaitLine(
                 "another turn",
-                line -> line.contains(" prints ") && Turn.of(line).token() > seen));
+                line -> line.contains(" prints ") && TermRecord.of(line).token() > seen));
         shell.signal("KILL", pods.named(latest.pod()), "print");
         long began = System.nanoTime();
         await("another token")
                 .atMost(Duration.ofSeconds(40))
                 .until(() -> pods.lines().stream()
                         .filter(line -> line.contains(" prints "))
-                        .map(Turn::of)
+                        .map(TermRecord::of)
                         .anyMatch(turn -> turn.token() > latest.token()));
         measurements.add("a container killed, the next one has the key", Duration.ofNanos(System.nanoTime() - began));
     }
@@ -199,10 +199,10 @@ class ApplicationExamplesE2eTest extends NamespacePerExample {
      * One line, such as {@code 2026-11-26T12:00:03.004 printing-1 prints with token 17}. All pods use the clock of the
      * same machine.
      */
-    private record Turn(LocalDateTime at, String pod, long token) {
-        static Turn of(String line) {
+    private record TermRecord(LocalDateTime at, String pod, long token) {
+        static TermRecord of(String line) {
             String[] words = line.split(" ");
-            return new Turn(LocalDateTime.parse(words[0]), words[1], ApplicationExamplesE2eTest.token(line));
+            return new TermRecord(LocalDateTime.parse(words[0]), words[1], ApplicationExamplesE2eTest.token(line));
         }
     }
 }

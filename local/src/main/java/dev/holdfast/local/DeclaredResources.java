@@ -227,11 +227,10 @@ record DeclaredResources(List<DeclaredNodeSet> nodeSets, List<DeclaredLock> lock
 
     private static DistributedLockSpec parseLockSpec(YamlDocument document) throws UsageException {
         var spec = document.read("spec", DistributedLockSpec.class);
-        requireDurationInRange(
-                document, "spec.leaseDuration", spec.leaseDuration(), DistributedLockSpec.SHORTEST_LEASE);
+        requireDurationInRange(document, "spec.leaseDuration", spec.leaseDuration(), DistributedLockSpec.MIN_LEASE);
         requireDurationInRange(document, "spec.lockDelay", spec.lockDelay(), Duration.ZERO);
         var maxHold = spec.maxHold();
-        if (maxHold != null && maxHold.compareTo(DistributedLockSpec.SHORTEST_LEASE) < 0) {
+        if (maxHold != null && maxHold.compareTo(DistributedLockSpec.MIN_LEASE) < 0) {
             throw document.invalidFieldError(
                     "spec.maxHold",
                     "is " + DurationText.format(maxHold) + "; write at least 1s, or leave it out for no limit");
@@ -269,7 +268,7 @@ record DeclaredResources(List<DeclaredNodeSet> nodeSets, List<DeclaredLock> lock
             throw document.invalidFieldError("spec.nodes", "is " + nodes + "; write 1, 3, 5, 7 or 9");
         }
         requireDurationInRange(
-                document, "spec.maxLeaseDuration", spec.maxLeaseDuration(), DistributedLockSpec.SHORTEST_LEASE);
+                document, "spec.maxLeaseDuration", spec.maxLeaseDuration(), DistributedLockSpec.MIN_LEASE);
         if (spec.external() != null && isExportedFromCluster(document)) {
             return RedisNodeSetSpec.ofNodes(spec.nodes(), spec.maxLeaseDuration());
         }
@@ -282,11 +281,11 @@ record DeclaredResources(List<DeclaredNodeSet> nodeSets, List<DeclaredLock> lock
 
     private static void requireDurationInRange(YamlDocument document, String path, Duration value, Duration min)
             throws UsageException {
-        if (value.compareTo(min) < 0 || value.compareTo(DistributedLockSpec.LONGEST_LEASE) > 0) {
+        if (value.compareTo(min) < 0 || value.compareTo(DistributedLockSpec.MAX_LEASE) > 0) {
             throw document.invalidFieldError(
                     path,
                     "is " + DurationText.format(value) + "; write a duration from " + DurationText.format(min) + " to "
-                            + DurationText.format(DistributedLockSpec.LONGEST_LEASE));
+                            + DurationText.format(DistributedLockSpec.MAX_LEASE));
         }
     }
 

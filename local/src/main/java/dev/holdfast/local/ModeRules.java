@@ -103,9 +103,9 @@ final class ModeRules {
                     "is only for locks of mode Leader with one holder; remove it, and name the lock only in"
                             + " the pods that should hold it");
         }
-        if (prefer.size() > Preference.MOST_ENTRIES) {
+        if (prefer.size() > Preference.MAX_ENTRIES) {
             throw document.invalidFieldError(
-                    "spec.prefer", "has " + prefer.size() + " entries; keep the best " + Preference.MOST_ENTRIES);
+                    "spec.prefer", "has " + prefer.size() + " entries; keep the best " + Preference.MAX_ENTRIES);
         }
         for (int i = 0; i < prefer.size(); i++) {
             if (prefer.get(i).isEmpty()) {

@@ -23,10 +23,10 @@ class StreamBoundHoldExampleTest {
     private static final Path FOLDER = Path.of("..", "examples", "stream-bound-hold");
 
     /** One line, such as {@code 2026-11-26T12:00:03.004 pod-0 prints with token 17}. */
-    private record Turn(LocalDateTime at, String pod, long token) {
-        static Turn of(String line) {
+    private record TermRecord(LocalDateTime at, String pod, long token) {
+        static TermRecord of(String line) {
             var words = line.split(" ");
-            return new Turn(LocalDateTime.parse(words[0]), words[1], Long.parseLong(words[5]));
+            return new TermRecord(LocalDateTime.parse(words[0]), words[1], Long.parseLong(words[5]));
         }
     }
 
@@ -53,8 +53,8 @@ class StreamBoundHoldExampleTest {
         }
         var turns = turns(journal);
 
-        assertThat(turns).extracting(Turn::pod).contains("pod-0", "pod-1");
-        assertThat(turns).extracting(Turn::token).isSorted().doesNotHaveDuplicates();
+        assertThat(turns).extracting(TermRecord::pod).contains("pod-0", "pod-1");
+        assertThat(turns).extracting(TermRecord::token).isSorted().doesNotHaveDuplicates();
         for (int i = 1; i < turns.size(); i++) {
             var between = Duration.between(turns.get(i - 1).at(), turns.get(i).at());
             // The work takes three seconds, or more on a busy machine. The lease lasts a minute.
@@ -62,10 +62,10 @@ class StreamBoundHoldExampleTest {
         }
     }
 
-    private static List<Turn> turns(Path journal) throws Exception {
+    private static List<TermRecord> turns(Path journal) throws Exception {
         return Files.readAllLines(journal).stream()
                 .filter(line -> line.contains(" prints "))
-                .map(Turn::of)
+                .map(TermRecord::of)
                 .toList();
     }
 }

@@ -19,7 +19,7 @@ import dev.holdfast.redlock.NodeStatus;
 import dev.holdfast.redlock.Redlock;
 import dev.holdfast.redlock.election.Election;
 import dev.holdfast.redlock.election.Leadership;
-import dev.holdfast.redlock.internal.admin.RestartTurn;
+import dev.holdfast.redlock.internal.admin.RestartLease;
 import dev.holdfast.redlock.internal.redis.RedisProcess;
 import dev.holdfast.redlock.redis.NodeSet;
 import io.fabric8.kubernetes.api.model.Pod;
@@ -156,7 +156,7 @@ class LocalNodeRestartTest {
     }
 
     private void replaceAfterTheOthers() throws Exception {
-        RestartTurn ofFra = new RestartTurn(set(), "fra");
+        RestartLease ofFra = new RestartLease(set(), "fra");
         servers.get(1).stopProcess();
         runOutdatedPod();
         awaitWaiting("until Redis node dub votes again");

@@ -23,9 +23,9 @@ import dev.holdfast.redlock.Acquisition;
 import dev.holdfast.redlock.Acquisition.Acquired;
 import dev.holdfast.redlock.Lock;
 import dev.holdfast.redlock.Redlock;
+import dev.holdfast.redlock.internal.admin.MultiTenantNodes;
+import dev.holdfast.redlock.internal.admin.MultiTenantNodes.Outcome;
 import dev.holdfast.redlock.internal.admin.NodeUser;
-import dev.holdfast.redlock.internal.admin.SharedNodes;
-import dev.holdfast.redlock.internal.admin.SharedNodes.Outcome;
 import dev.holdfast.redlock.redis.NodeSet;
 import dev.holdfast.redlock.redis.NodeSet.Credentials;
 import dev.holdfast.redlock.redis.NodeSet.Endpoint;
@@ -432,7 +432,7 @@ class NamespaceNodeSetsTest {
                         Optional.of(() -> authorities(shop).getBytes(UTF_8))));
 
         operator.awaitNodeSet("cluster", "AllNodesVoting", "AllVote");
-        assertThat(new SharedNodes(nodes).delete(uid)).hasSize(3).allMatch(Outcome.Done.class::isInstance);
+        assertThat(new MultiTenantNodes(nodes).delete(uid)).hasSize(3).allMatch(Outcome.Done.class::isInstance);
         reconcile();
 
         await().atMost(AWAIT_TIMEOUT)

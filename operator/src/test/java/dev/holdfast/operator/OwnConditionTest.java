@@ -129,8 +129,8 @@ class OwnConditionTest {
     @Test
     void aPodReportsAllShardsOfItsLockAndThenNone() {
         var all = new ShardReport(
-                LockFile.MOST_SHARDS,
-                IntStream.range(0, LockFile.MOST_SHARDS)
+                LockFile.MAX_SHARDS,
+                IntStream.range(0, LockFile.MAX_SHARDS)
                         .mapToObj(shard -> new ShardReport.OwnedShard(
                                 shard, 9_007_199_254_740_991L, Instant.parse("2200-01-01T00:00:00Z")))
                         .toList());
@@ -202,7 +202,7 @@ class OwnConditionTest {
 
     @Test
     void aPodHasNoMoreConditionsThanItMayHaveLocks() {
-        List<String> locks = IntStream.rangeClosed(0, PodContract.MOST_LOCKS)
+        List<String> locks = IntStream.rangeClosed(0, PodContract.MAX_LOCKS)
                 .mapToObj(i -> "lock-" + i)
                 .toList();
         namespace.apply("""

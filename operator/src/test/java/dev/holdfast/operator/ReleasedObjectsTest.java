@@ -9,7 +9,7 @@ import static org.awaitility.Awaitility.await;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.holdfast.contract.PodContract;
 import dev.holdfast.crds.DistributedLock;
-import dev.holdfast.crds.DistributedLockStatus.Turn;
+import dev.holdfast.crds.DistributedLockStatus.TermRecord;
 import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.operator.api.SecretStore;
 import dev.holdfast.operator.api.StatusPatch;
@@ -177,7 +177,7 @@ class ReleasedObjectsTest {
                 .map(holder -> holder.pod() + ":" + holder.fencingToken())
                 .distinct() // Since format 2, the first holder is in both fields.
                 .toList();
-        List<Turn> ended =
+        List<TermRecord> ended =
                 history(stored).stream().filter(turn -> turn.ended() != null).toList();
         await().atMost(AWAIT_TIMEOUT).untilAsserted(() -> {
             assertThat(namespace.lock(name).getStatus().observedGeneration())
@@ -196,8 +196,8 @@ class ReleasedObjectsTest {
         });
     }
 
-    private static List<Turn> history(DistributedLock lock) {
-        List<Turn> history = lock.getStatus().history();
+    private static List<TermRecord> history(DistributedLock lock) {
+        List<TermRecord> history = lock.getStatus().history();
         return history == null ? List.of() : history;
     }
 

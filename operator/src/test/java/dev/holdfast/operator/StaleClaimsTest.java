@@ -231,7 +231,7 @@ class StaleClaimsTest {
     /** The locks that the operator asks this pod to leave to others. */
     static Set<String> unreachableFor(Redlock engine) {
         CompletableFuture<Optional<Map<String, Long>>> read = new CompletableFuture<>();
-        ((InternalRedlock) engine).unreachableMarksRoster().enlist("", Duration.ZERO, read::complete);
+        ((InternalRedlock) engine).unreachableMarksRoster().register("", Duration.ZERO, read::complete);
         return read.join().map(Map::keySet).orElse(Set.of("no quorum"));
     }
 

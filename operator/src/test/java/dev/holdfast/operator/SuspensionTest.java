@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import dev.holdfast.crds.DistributedLock;
-import dev.holdfast.crds.DistributedLockStatus.Turn;
+import dev.holdfast.crds.DistributedLockStatus.TermRecord;
 import dev.holdfast.redlock.Acquisition;
 import dev.holdfast.redlock.Acquisition.Acquired;
 import dev.holdfast.redlock.Lease;
@@ -98,7 +98,7 @@ class SuspensionTest {
                     .isNotInstanceOf(Acquired.class);
             assertThat(next).isNotDone();
             assertThat(team.asTeam.status("web").orElseThrow().history())
-                    .extracting(Turn::ended)
+                    .extracting(TermRecord::ended)
                     .containsExactly("Suspended");
             acquire(neighbour, "web").close();
 

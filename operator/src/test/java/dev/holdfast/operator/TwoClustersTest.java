@@ -7,7 +7,7 @@ import static org.awaitility.Awaitility.await;
 import dev.holdfast.contract.ResignRequest;
 import dev.holdfast.crds.DistributedLockStatus;
 import dev.holdfast.crds.DistributedLockStatus.ClusterShare;
-import dev.holdfast.crds.DistributedLockStatus.Turn;
+import dev.holdfast.crds.DistributedLockStatus.TermRecord;
 import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.redlock.election.Election;
 import dev.holdfast.redlock.election.Leadership;
@@ -259,7 +259,7 @@ class TwoClustersTest {
         assertThat(dub.pods.condition("payments-0", "payments").getReason()).isEqualTo("Superseded");
         assertThat(dub.shop.endpoints("payments")).isEmpty();
         assertThat(dub.shop.status("payments").orElseThrow().history())
-                .extracting(Turn::pod)
+                .extracting(TermRecord::pod)
                 .containsExactly("payments-0.fra", "payments-0", "payments-0.fra");
         assertThat(dub.shop.lockCondition("payments", "HandedOver").getStatus()).isEqualTo("True");
         dub.pods.reportCampaigning("payments-0", "payments");

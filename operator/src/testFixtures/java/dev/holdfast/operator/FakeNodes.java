@@ -5,7 +5,7 @@ import dev.holdfast.crds.RedisNodeSetStatus.Node;
 import dev.holdfast.crds.RedisNodeSetStatus.State;
 import dev.holdfast.operator.api.NodeSetNames;
 import dev.holdfast.operator.nodeset.redis.NodeClient;
-import dev.holdfast.redlock.internal.admin.SharedNodes;
+import dev.holdfast.redlock.internal.admin.MultiTenantNodes;
 import dev.holdfast.redlock.internal.admission.EarlyAdmission;
 import dev.holdfast.redlock.redis.NodeSet;
 import java.time.Instant;
@@ -61,11 +61,11 @@ final class FakeNodes implements NodeClient {
 
     /** Works on a set without nodes, so that nothing fails. */
     @Override
-    public <T> T withAdminAccess(RedisNodeSet set, Credentials operator, Function<SharedNodes, T> work) {
+    public <T> T withAdminAccess(RedisNodeSet set, Credentials operator, Function<MultiTenantNodes, T> work) {
         if (real(set).isPresent()) {
             return real(set).get().withAdminAccess(set, operator, work);
         }
-        return work.apply(new SharedNodes(NodeSet.managed(
+        return work.apply(new MultiTenantNodes(NodeSet.managed(
                 "none", "none", List.of(), set.getSpec().maxLeaseDuration(), false, NodeSet.Security.none())));
     }
 

@@ -6,7 +6,7 @@ import dev.holdfast.redlock.Environment;
 import dev.holdfast.redlock.election.ElectionEvent;
 import dev.holdfast.redlock.internal.election.ActiveTerm;
 import dev.holdfast.redlock.internal.election.InternalElection;
-import dev.holdfast.redlock.internal.protocol.Standing;
+import dev.holdfast.redlock.internal.protocol.CandidatePriority;
 import dev.holdfast.sidecar.pod.StartPolicy;
 import dev.holdfast.sidecar.workers.WorkerReport;
 import dev.holdfast.sidecar.workers.WorkerReport.Demand;
@@ -53,7 +53,7 @@ final class Priority {
     private final boolean canApplicationLowerPriority;
 
     private Optional<IdleUntil> eventThatEndsIdlePriority = Optional.empty();
-    private Standing priorityFromContainerState = Standing.WORKS;
+    private CandidatePriority priorityFromContainerState = CandidatePriority.WORKS;
     private WorkerReport workerReport = WorkerReport.INITIAL;
     private boolean isCpuStarved;
     private boolean isUnreachableFromKubernetes;
@@ -97,7 +97,7 @@ final class Priority {
     }
 
     /** Sets the priority that follows from the state of the pod's containers. */
-    synchronized void setPriorityFromContainerState(Standing updated) {
+    synchronized void setPriorityFromContainerState(CandidatePriority updated) {
         priorityFromContainerState = updated;
         publishPriorityAndFlags();
     }
@@ -163,8 +163,8 @@ final class Priority {
      * {@link IdleUntil#Ready} indicates. Otherwise the pod can still work, and the result is the higher priority
      * {@code DEGRADED}.
      */
-    private Standing maxPriorityWhileUnreachable() {
-        return isIdlePriorityEndedBy(IdleUntil.Ready) ? Standing.FAILING : Standing.DEGRADED;
+    private CandidatePriority maxPriorityWhileUnreachable() {
+        return isIdlePriorityEndedBy(IdleUntil.Ready) ? CandidatePriority.FAILING : CandidatePriority.DEGRADED;
     }
 
     /**
@@ -201,30 +201,33 @@ final class Priority {
         return eventThatEndsIdlePriority.equals(Optional.of(condition));
     }
 
-    private Standing computePriority() {
-        if (priorityFromContainerState == Standing.LEAVING || priorityFromContainerState == Standing.FAILING) {
+    private CandidatePriority computePriority() {
+        if (priorityFromContainerState == CandidatePriority.LEAVING
+                || priorityFromContainerState == CandidatePriority.FAILING) {
             return priorityFromContainerState;
         }
         if (canApplicationLowerPriority && workerReport.areAllWorkersGone()) {
-            return Standing.FAILING;
+            return CandidatePriority.FAILING;
         }
-        if (priorityFromContainerState == Standing.STARTING) {
+        if (priorityFromContainerState == CandidatePriority.STARTING) {
             // A request from the application normally ends the STARTING priority. If the pod still has it although the
             // application keeps requesting the lock, the application has crashed recently. Use DEGRADED, so that the
             // pod still ranks above an IDLE one, whose application has never requested the lock.
-            return isApplicationWaitingForLock() ? Standing.DEGRADED : Standing.STARTING;
+            return isApplicationWaitingForLock() ? CandidatePriority.DEGRADED : CandidatePriority.STARTING;
         }
         if (hasIdlePriorityBecauseAppNeverRequestedLock() || hasIdlePriorityBecausePodWasNeverReady()) {
-            return Standing.IDLE;
+            return CandidatePriority.IDLE;
         }
         boolean isUnreliable = workerReport.isCrashLooping() || workerReport.hasSupervisedProgramFailedToStart();
-        return isCpuStarved || (canApplicationLowerPriority && isUnreliable) ? Standing.DEGRADED : Standing.WORKS;
+        return isCpuStarved || (canApplicationLowerPriority && isUnreliable)
+                ? CandidatePriority.DEGRADED
+                : CandidatePriority.WORKS;
     }
 
     private boolean isPodConditionFlagSet(Flag flag) {
         return switch (flag) {
             case WITHOUT_WORKER -> workerReport.status() == Status.WORKERS_GONE;
-            case FAILING -> priorityFromContainerState == Standing.FAILING;
+            case FAILING -> priorityFromContainerState == CandidatePriority.FAILING;
             case NEVER_ASKED -> canApplicationLowerPriority && workerReport.demand() == Demand.NONE;
             case ASKING -> isApplicationWaitingForLock() || workerReport.status() == Status.WORKER_AVAILABLE;
             case HAND_OVER_TIMEOUT -> isHandOverTimeoutConfigured;
@@ -233,8 +236,8 @@ final class Priority {
     }
 
     private void publishPriorityAndFlags() {
-        Standing best = isUnreachableFromKubernetes ? maxPriorityWhileUnreachable() : Standing.WORKS;
-        election.stand(Collections.max(List.of(computePriority(), best)), isApplicationWaitingForLock());
+        CandidatePriority best = isUnreachableFromKubernetes ? maxPriorityWhileUnreachable() : CandidatePriority.WORKS;
+        election.setPriority(Collections.max(List.of(computePriority(), best)), isApplicationWaitingForLock());
         election.setAtFault(isAtFault());
         Set<Flag> updated =
                 Stream.of(Flag.values()).filter(this::isPodConditionFlagSet).collect(Collectors.toUnmodifiableSet());

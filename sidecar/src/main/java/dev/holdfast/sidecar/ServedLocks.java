@@ -9,7 +9,7 @@ import dev.holdfast.redlock.Environment;
 import dev.holdfast.redlock.internal.InternalRedlock;
 import dev.holdfast.redlock.internal.Roster;
 import dev.holdfast.redlock.internal.election.InternalElection;
-import dev.holdfast.redlock.internal.protocol.Standing;
+import dev.holdfast.redlock.internal.protocol.CandidatePriority;
 import dev.holdfast.redlock.internal.shards.Shards;
 import dev.holdfast.sidecar.config.LockConfig;
 import dev.holdfast.sidecar.kubernetes.PodConditions;
@@ -142,7 +142,7 @@ record ServedLocks(List<ServedLock> all, Map<String, InternalRedlock> enginesByN
     }
 
     /** Sets, for all Leader locks, the priority that follows from the state of this pod's containers. */
-    void setPriorityFromContainerState(Standing podPriority) {
+    void setPriorityFromContainerState(CandidatePriority podPriority) {
         ofType(ServedLeader.class).forEach(lock -> lock.priority().setPriorityFromContainerState(podPriority));
     }
 

@@ -182,7 +182,7 @@ record Shutdown(
                 }
             });
             podConditions.ifPresent(pod -> releaseWhenPodFinishes(pod, INITIAL_POD_POLL_DELAY));
-            locks.elections().forEach(election -> election.await(LeaseTiming.LONGEST));
+            locks.elections().forEach(election -> election.await(LeaseTiming.MAX_LEASE));
             keysEnded.join();
             rostersLeft
                     .completeOnTimeout(null, SHARD_ROSTER_LEAVE_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)

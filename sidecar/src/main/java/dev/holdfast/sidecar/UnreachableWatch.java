@@ -76,7 +76,7 @@ final class UnreachableWatch {
      * which must not block the lock engine's threads.
      */
     private void readLocksForWhichPodIsMarkedUnreachable(Consumer<Optional<Set<String>>> onRead) {
-        unreachableMarksInRedis.enlist(
+        unreachableMarksInRedis.register(
                 "", Duration.ZERO, read -> environment.after(0, () -> onRead.accept(read.map(Map::keySet))));
     }
 

@@ -128,7 +128,7 @@ class ArchitectureTest {
             .that()
             .doNotBelongToAnyOf(Priority.class)
             .should()
-            .accessTargetWhere(target(owner(type(InternalElection.class))).and(target(name("stand"))));
+            .accessTargetWhere(target(owner(type(InternalElection.class))).and(target(name("setPriority"))));
 
     /** All other code asks the policy what to do, and not how the pod starts. */
     @ArchTest

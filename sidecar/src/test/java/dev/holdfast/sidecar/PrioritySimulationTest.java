@@ -36,7 +36,9 @@ class PrioritySimulationTest {
     @Test
     void holderThatYieldsToAnyBetterPriorityIsFound() {
         assertThat(brokenRules(
-                        1, pod -> pod.election.observe(_ -> pod.process.after(20_000_000_000L, pod.election::giveWay))))
+                        1,
+                        pod -> pod.election.observe(
+                                _ -> pod.process.after(20_000_000_000L, pod.election::yieldToHigherPriority))))
                 .contains(Rule.OTHERS_KEEP_THE_LOCK);
     }
 

@@ -15,7 +15,7 @@ import dev.holdfast.redlock.internal.election.ActiveTerm;
 import dev.holdfast.redlock.internal.election.ElectionFault;
 import dev.holdfast.redlock.internal.election.InternalElection;
 import dev.holdfast.redlock.internal.election.VirtualElection;
-import dev.holdfast.redlock.internal.protocol.Standing;
+import dev.holdfast.redlock.internal.protocol.CandidatePriority;
 import dev.holdfast.redlock.redis.NodeSet;
 import dev.holdfast.redlock.redis.NodeSet.Security;
 import dev.holdfast.sidecar.config.LockConfig;
@@ -75,9 +75,9 @@ class ServedLeaderTest {
         return leader;
     }
 
-    private Standing standing() {
+    private CandidatePriority standing() {
         nodes.advance(Duration.ofMillis(1));
-        return election.standing();
+        return election.priority();
     }
 
     private static WorkerReport workers(Status status, boolean isCrashLooping) {
@@ -106,10 +106,10 @@ class ServedLeaderTest {
     void podIsIdleUntilItShowsWhatItsLockExpects(
             Start start,
             @Nullable IdleUntil until,
-            Standing ofPod,
+            CandidatePriority ofPod,
             Demand demand,
             boolean hasBeenReady,
-            Standing expected,
+            CandidatePriority expected,
             @Nullable Flag flag) {
         Priority priority = start(start).priority();
 
@@ -130,7 +130,7 @@ class ServedLeaderTest {
         VirtualProcess other = new VirtualProcess(nodes);
         InternalElection standby =
                 new VirtualElection(nodes.client("pod-b", LEASE, other), LOCK, other, ElectionFault.NONE).election;
-        standby.stand(Standing.WORKS, true);
+        standby.setPriority(CandidatePriority.WORKS, true);
         standby.start();
         driver.setInputDelay(Duration.ofSeconds(4));
         nodes.advance(Duration.ofSeconds(3));
@@ -185,16 +185,16 @@ class ServedLeaderTest {
         priority.setEventThatEndsIdlePriority(Optional.of(IdleUntil.Ready));
         priority.setHasBeenReady(false);
 
-        assertThat(standing()).isEqualTo(Standing.WORKS);
+        assertThat(standing()).isEqualTo(CandidatePriority.WORKS);
     }
 
     @ParameterizedTest
     @CsvSource({"WORKS, FAILING", "STARTING, FAILING", "LEAVING, LEAVING"})
-    void priorityIsLowWhileAllWorkersHaveGone(Standing ofPod, Standing withoutWorkers) {
+    void priorityIsLowWhileAllWorkersHaveGone(CandidatePriority ofPod, CandidatePriority withoutWorkers) {
         Priority priority = start(Start.Always).priority();
 
         priority.onWorkerReport(workers(Status.WORKERS_GONE_SEEKING_STANDBY, false));
-        assertThat(standing()).isEqualTo(Standing.FAILING);
+        assertThat(standing()).isEqualTo(CandidatePriority.FAILING);
         priority.setPriorityFromContainerState(ofPod);
         assertThat(standing()).isEqualTo(withoutWorkers);
         priority.onWorkerReport(workers(Status.WORKER_AVAILABLE, false));
@@ -208,30 +208,30 @@ class ServedLeaderTest {
 
         priority.setCpuStarved(isStarved);
         priority.onWorkerReport(workers(Status.WORKER_AVAILABLE, crashes));
-        assertThat(standing()).isStrictlyBetween(Standing.WORKS, Standing.STARTING);
+        assertThat(standing()).isStrictlyBetween(CandidatePriority.WORKS, CandidatePriority.STARTING);
         priority.onWorkerReport(workers(Status.WORKERS_GONE, crashes));
-        assertThat(standing()).isEqualTo(Standing.FAILING);
+        assertThat(standing()).isEqualTo(CandidatePriority.FAILING);
         priority.onWorkerReport(workers(Status.WORKER_AVAILABLE, false));
         priority.setCpuStarved(false);
-        assertThat(standing()).isEqualTo(Standing.WORKS);
+        assertThat(standing()).isEqualTo(CandidatePriority.WORKS);
     }
 
     @Test
     void priorityStaysWithWhenHeld() {
         start(Start.WhenHeld).priority().onWorkerReport(workers(Status.WORKERS_GONE, false));
 
-        assertThat(standing()).isEqualTo(Standing.WORKS);
+        assertThat(standing()).isEqualTo(CandidatePriority.WORKS);
     }
 
     @Test
     void podThatCannotStartStaysLastWhateverItsCpu() {
         Priority priority = start(Start.WhenHeld).priority();
-        priority.setPriorityFromContainerState(Standing.FAILING);
+        priority.setPriorityFromContainerState(CandidatePriority.FAILING);
 
         priority.setCpuStarved(true);
         priority.setCpuStarved(false);
 
-        assertThat(standing()).isEqualTo(Standing.FAILING);
+        assertThat(standing()).isEqualTo(CandidatePriority.FAILING);
     }
 
     @ParameterizedTest
@@ -245,6 +245,6 @@ class ServedLeaderTest {
         nodes.advance(Duration.ofSeconds(4));
 
         Duration before = term.promisedFor();
-        assertThat(term.prolong()).isGreaterThan(before);
+        assertThat(term.extendValidity()).isGreaterThan(before);
     }
 }

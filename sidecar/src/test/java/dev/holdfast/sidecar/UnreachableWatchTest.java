@@ -112,6 +112,6 @@ class UnreachableWatchTest {
     }
 
     private static void mark(SimulatedPod pod, Duration stays) {
-        pod.engine.unreachableMarksRoster().enlist(LOCK.name(), stays, _ -> {});
+        pod.engine.unreachableMarksRoster().register(LOCK.name(), stays, _ -> {});
     }
 }

@@ -10,7 +10,7 @@ import dev.holdfast.redlock.internal.election.ActiveTerm;
 import dev.holdfast.redlock.internal.election.ElectionFault;
 import dev.holdfast.redlock.internal.election.InternalElection;
 import dev.holdfast.redlock.internal.election.VirtualElection;
-import dev.holdfast.redlock.internal.protocol.Standing;
+import dev.holdfast.redlock.internal.protocol.CandidatePriority;
 import dev.holdfast.sidecar.kubernetes.ContainersPhase;
 import dev.holdfast.sidecar.pod.StartPolicy;
 import dev.holdfast.sidecar.workers.WorkerCoordinator;
@@ -65,10 +65,10 @@ final class SimulatedPod implements WorkerHost {
         this.priority = new Priority(election, start, process, () -> {});
         this.workerCoordinator = new WorkerCoordinator(start.leaderLockKind(), this, WorkerReport.History.NONE);
         priority.setEventThatEndsIdlePriority(Optional.of(IdleUntil.Asked).filter(_ -> sidecar != Sidecar.STALE_FILE));
-        priority.setPriorityFromContainerState(Standing.STARTING);
+        priority.setPriorityFromContainerState(CandidatePriority.STARTING);
         process.after(
                 ContainersPhase.MIN_UPTIME_TO_COUNT_AS_STABLE.toNanos(),
-                () -> priority.setPriorityFromContainerState(Standing.WORKS));
+                () -> priority.setPriorityFromContainerState(CandidatePriority.WORKS));
         election.observe(_ -> scheduleUpdateWithin(0));
         election.start();
     }
@@ -77,7 +77,7 @@ final class SimulatedPod implements WorkerHost {
     void run(Application newApplication) {
         application = newApplication;
         if (newApplication != Application.NEVER_ASKS) {
-            priority.setPriorityFromContainerState(Standing.WORKS);
+            priority.setPriorityFromContainerState(CandidatePriority.WORKS);
             ask();
         }
     }
@@ -164,7 +164,8 @@ final class SimulatedPod implements WorkerHost {
 
     @Override
     public void checkForStandbyPod(Consumer<Boolean> result) {
-        election.isBetterWaiting(Standing.FAILING).thenAccept(waits -> process.after(0, () -> result.accept(waits)));
+        election.isBetterWaiting(CandidatePriority.FAILING)
+                .thenAccept(waits -> process.after(0, () -> result.accept(waits)));
     }
 
     @Override

@@ -13,10 +13,10 @@ import dev.holdfast.operator.nodeset.managed.NodeBootstrap;
 import dev.holdfast.operator.nodeset.redis.NodeClient;
 import dev.holdfast.operator.nodeset.redis.NodeClient.PermitReleaser;
 import dev.holdfast.operator.nodeset.redis.NodeFiles;
+import dev.holdfast.redlock.internal.admin.MultiTenantNodes;
+import dev.holdfast.redlock.internal.admin.MultiTenantNodes.Outcome;
 import dev.holdfast.redlock.internal.admin.NodeUser;
 import dev.holdfast.redlock.internal.admin.NodeUser.Rights;
-import dev.holdfast.redlock.internal.admin.SharedNodes;
-import dev.holdfast.redlock.internal.admin.SharedNodes.Outcome;
 import dev.holdfast.redlock.internal.admission.EarlyAdmission;
 import dev.holdfast.redlock.internal.redis.Functions;
 import io.fabric8.kubernetes.api.model.Secret;
@@ -55,7 +55,7 @@ public final class NamespaceNodeSets {
      * How long a rolling update waits for a restarted Redis node to rejoin the quorum of one namespace's logical set. A
      * namespace can corrupt its own keys, and that must not block the update forever.
      */
-    private static final Duration MAX_WAIT_FOR_RESTARTED_NODE_TO_REJOIN_QUORUM = Duration.ofMinutes(15);
+    private static final Duration MAX_REJOIN_WAIT = Duration.ofMinutes(15);
 
     private static final Duration FIRST_SNAPSHOT_TIMEOUT = Duration.ofSeconds(10);
 
@@ -402,7 +402,7 @@ public final class NamespaceNodeSets {
                 .allMatch(outcome -> outcome instanceof Outcome.Done<Long>);
     }
 
-    private <T> List<Outcome<T>> callAllNodes(Function<SharedNodes, List<Outcome<T>>> work) {
+    private <T> List<Outcome<T>> callAllNodes(Function<MultiTenantNodes, List<Outcome<T>>> work) {
         RedisSnapshot redisSnapshot = Objects.requireNonNull(latestSnapshot);
         return redisClient.withAdminAccess(redisSnapshot.set, redisSnapshot.files.credentials(), work);
     }
@@ -448,8 +448,8 @@ public final class NamespaceNodeSets {
             nodeNonVotingSinceNanosBySetUid.keySet().retainAll(missing);
             missing.forEach(uid -> nodeNonVotingSinceNanosBySetUid.putIfAbsent(uid, now));
             Set<String> awaited = new HashSet<>(missing);
-            awaited.removeIf(uid -> now - nodeNonVotingSinceNanosBySetUid.getOrDefault(uid, now)
-                    >= MAX_WAIT_FOR_RESTARTED_NODE_TO_REJOIN_QUORUM.toNanos());
+            awaited.removeIf(
+                    uid -> now - nodeNonVotingSinceNanosBySetUid.getOrDefault(uid, now) >= MAX_REJOIN_WAIT.toNanos());
             return redisSnapshot.votes.markQuarantinedUnlessVotingOnSets(
                     seen, node -> ready.contains(node) ? Set.of() : awaited);
         });
@@ -468,7 +468,7 @@ public final class NamespaceNodeSets {
     Function<String, Optional<EarlyAdmission>> earlyQuarantineEndPolicies() {
         RedisSnapshot redisSnapshot = Objects.requireNonNull(latestSnapshot);
         Map<String, String> namespaces = redisSnapshot.namespacesBySetUid();
-        SharedNodes shared =
+        MultiTenantNodes shared =
                 redisClient.withAdminAccess(redisSnapshot.set, redisSnapshot.files.credentials(), Function.identity());
         return uid -> Optional.of(quarantines.earlyQuarantineEndPolicyFor(redisSnapshot.set, uid, namespaces, shared));
     }
@@ -481,7 +481,7 @@ public final class NamespaceNodeSets {
      * Returns the number of connections of the busiest Redis node, which approximates the number of pods that use it.
      */
     int maxConnectionsPerNode() {
-        return callAllNodes(SharedNodes::connections).stream()
+        return callAllNodes(MultiTenantNodes::connections).stream()
                 .mapToInt(outcome -> outcome instanceof Outcome.Done(var connections) ? connections : 0)
                 .max()
                 .orElse(0);
@@ -493,7 +493,7 @@ public final class NamespaceNodeSets {
      */
     Optional<CapacityCondition> monitorRedisLoadAndGetCapacityCondition(Runnable onChange) {
         RedisSnapshot redisSnapshot = Objects.requireNonNull(latestSnapshot);
-        SharedNodes shared =
+        MultiTenantNodes shared =
                 redisClient.withAdminAccess(redisSnapshot.set, redisSnapshot.files.credentials(), Function.identity());
         loadMonitor.startMonitoring(
                 shared.set(redisSnapshot.set.getMetadata().getUid()),

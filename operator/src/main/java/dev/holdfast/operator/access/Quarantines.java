@@ -3,8 +3,8 @@ package dev.holdfast.operator.access;
 import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.operator.nodeset.NodeSetSettings;
-import dev.holdfast.redlock.internal.admin.SharedNodes;
-import dev.holdfast.redlock.internal.admin.SharedNodes.Outcome;
+import dev.holdfast.redlock.internal.admin.MultiTenantNodes;
+import dev.holdfast.redlock.internal.admin.MultiTenantNodes.Outcome;
 import dev.holdfast.redlock.internal.admission.EarlyAdmission;
 import io.fabric8.kubernetes.api.model.Pod;
 import io.fabric8.kubernetes.api.model.Secret;
@@ -160,7 +160,7 @@ public final class Quarantines {
      * @param namespacesBySetUid the names of the namespaces, by the uids of their logical sets
      */
     EarlyAdmission earlyQuarantineEndPolicyFor(
-            RedisNodeSet set, String uid, Map<String, String> namespacesBySetUid, SharedNodes nodes) {
+            RedisNodeSet set, String uid, Map<String, String> namespacesBySetUid, MultiTenantNodes nodes) {
         return new EarlyAdmission() {
             @Override
             public CompletionStage<Bound> readBound() {

@@ -1,6 +1,6 @@
 package dev.holdfast.operator.access;
 
-import dev.holdfast.redlock.internal.admin.SharedNodes.Outcome;
+import dev.holdfast.redlock.internal.admin.MultiTenantNodes.Outcome;
 import java.time.Duration;
 import java.util.List;
 import java.util.function.LongSupplier;

@@ -153,7 +153,7 @@ final class ClaimTracker {
     synchronized LockHolders storeReportsAndDropStaleClaims(LockHolders pods, Duration leaseDuration, int slotCount) {
         Set<ReportedClaim> claims = pods.leases().stream()
                 // Skip unknown tokens (0) and out-of-range slots, because a pod can report any slot number.
-                .filter(heldLease -> heldLease.token() != 0 && heldLease.slot() < LockFile.MOST_SHARDS)
+                .filter(heldLease -> heldLease.token() != 0 && heldLease.slot() < LockFile.MAX_SHARDS)
                 .map(ReportedClaim::of)
                 .collect(toUnmodifiableSet());
         Map<String, PodReport> reportsByPod = new HashMap<>();

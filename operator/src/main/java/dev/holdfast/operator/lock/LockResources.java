@@ -111,7 +111,7 @@ final class LockResources {
     static Optional<Duration> recordedMaxHeldLeaseDuration(Secret secret) {
         return Optional.ofNullable(secret.getMetadata().getAnnotations().get(MAX_HELD_LEASE_DURATION_ANNOTATION))
                 .flatMap(DurationText::ofResource)
-                .filter(lease -> lease.compareTo(DistributedLockSpec.LONGEST_LEASE) <= 0);
+                .filter(lease -> lease.compareTo(DistributedLockSpec.MAX_LEASE) <= 0);
     }
 
     /** The Service of the holders. It has no selector, because the operator writes its EndpointSlice. */

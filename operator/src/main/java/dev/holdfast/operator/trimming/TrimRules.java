@@ -284,12 +284,12 @@ final class TrimRules {
         Fields term = fields().with(OBJECT_NAME_SHAPE, "pod", "message")
                 .with(SHORT_SCALAR, "slot", "fencingToken", "since", "until", "ended");
         Fields status = fields().with(items(32, condition), "conditions")
-                .with(items(DistributedLockStatus.LONGEST_HISTORY, term), "history")
+                .with(items(DistributedLockStatus.MAX_HISTORY, term), "history")
                 .with(SHORT_SCALAR, "barred", "cluster", "shards")
                 .with(holder, "holder")
                 .with(fields().with(scalar(2 * KIB), "request").with(SHORT_SCALAR, "fencingToken"), "handOver")
                 .with(items(1000, holder), "holders")
-                .with(items(DistributedLockStatus.MOST_DEGRADED_PODS, OBJECT_NAME_SHAPE), "degradedPods")
+                .with(items(DistributedLockStatus.MAX_DEGRADED_PODS, OBJECT_NAME_SHAPE), "degradedPods")
                 .andOtherFields();
         // Keep all of Holdfast's annotations, because a change of any of them triggers the reconciliation of a node
         // set.
@@ -349,7 +349,7 @@ final class TrimRules {
         // One more, because the sidecar has ports too.
         Shape initContainers = items(11, fields().with(ports, "ports"))
                 .where((container, _) -> !container.path("ports").isEmpty());
-        Shape gates = items(PodContract.MOST_LOCKS, fields().with(scalar(80), "conditionType"))
+        Shape gates = items(PodContract.MAX_LOCKS, fields().with(scalar(80), "conditionType"))
                 .where((gate, _) -> isHoldfastCondition(gate.path("conditionType")));
         Fields spec = fields().with(OBJECT_NAME_SHAPE, "nodeName", "serviceAccountName")
                 .with(gates, "readinessGates")
@@ -368,8 +368,8 @@ final class TrimRules {
                 // Truncating a condition's message loses nothing that the operator parses. A lock holder's sidecar
                 // keeps its message within this limit, so the fencing token at the end survives. Other pods' messages
                 // may be longer, but their machine-readable cause comes before the free text.
-                .with(stringPrefix(ConditionMessage.LONGEST), "message");
-        Shape conditions = items(PodContract.MOST_LOCKS + 4, condition)
+                .with(stringPrefix(ConditionMessage.MAX_LENGTH), "message");
+        Shape conditions = items(PodContract.MAX_LOCKS + 4, condition)
                 .where((it, pod) -> isHoldfastCondition(it.path("type"))
                         || isUnscheduledConditionOfRedisPod(it, pod)
                         || Set.of("Ready", "ContainersReady")

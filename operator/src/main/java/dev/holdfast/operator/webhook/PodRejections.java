@@ -33,7 +33,7 @@ final class PodRejections {
 
     private static final Pattern LOCK_NAME_PATTERN = Pattern.compile("[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?");
     /** The length of the longest valid lock list, at 63 characters and a comma for each lock. */
-    private static final int MAX_LOCK_LIST_CHARS = PodContract.MOST_LOCKS * 64;
+    private static final int MAX_LOCK_LIST_CHARS = PodContract.MAX_LOCKS * 64;
     /** The length at which an invalid value is truncated in error messages. */
     private static final int MAX_QUOTED_VALUE_CHARS = 80;
 
@@ -80,7 +80,7 @@ final class PodRejections {
                         "the annotation holdfast.dev/locks lists \"" + name + "\" twice; list each lock once");
             }
         }
-        if (names.size() > PodContract.MOST_LOCKS) {
+        if (names.size() > PodContract.MAX_LOCKS) {
             throw tooManyLocks();
         }
         return List.copyOf(names);
@@ -89,7 +89,7 @@ final class PodRejections {
     private static PodRejectedException tooManyLocks() {
         return new PodRejectedException(
                 Reason.TOO_MANY_LOCKS,
-                "the annotation holdfast.dev/locks is too long: a pod takes part in at most " + PodContract.MOST_LOCKS
+                "the annotation holdfast.dev/locks is too long: a pod takes part in at most " + PodContract.MAX_LOCKS
                         + " locks, in at most " + MAX_LOCK_LIST_CHARS + " characters; name fewer");
     }
 

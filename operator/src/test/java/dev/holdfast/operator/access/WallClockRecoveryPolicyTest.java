@@ -3,7 +3,7 @@ package dev.holdfast.operator.access;
 import static java.time.Duration.ofSeconds;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.holdfast.redlock.internal.admin.SharedNodes.Outcome;
+import dev.holdfast.redlock.internal.admin.MultiTenantNodes.Outcome;
 import java.time.Duration;
 import java.util.List;
 import java.util.stream.Stream;

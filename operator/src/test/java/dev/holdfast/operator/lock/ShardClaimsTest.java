@@ -9,7 +9,7 @@ import dev.holdfast.contract.ShardReport;
 import dev.holdfast.contract.ShardReport.OwnedShard;
 import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.DistributedLockStatus.Holder;
-import dev.holdfast.crds.DistributedLockStatus.Turn;
+import dev.holdfast.crds.DistributedLockStatus.TermRecord;
 import dev.holdfast.operator.lock.pods.LockHolders;
 import dev.holdfast.operator.lock.pods.LockHolders.HeldLease;
 import dev.holdfast.operator.lock.pods.ShardClaims;
@@ -35,7 +35,7 @@ class ShardClaimsTest {
 
     private DistributedLock lock = ShardedPods.lock("{mode: Shards, shards: 64}");
 
-    private List<Turn> history = List.of();
+    private List<TermRecord> history = List.of();
     private List<Holder> known = List.of();
 
     @Test
@@ -124,7 +124,7 @@ class ShardClaimsTest {
 
         see(10, releasing);
 
-        assertThat(history).extracting(Turn::ended).containsExactly(null, ended);
+        assertThat(history).extracting(TermRecord::ended).containsExactly(null, ended);
     }
 
     @Test
@@ -136,7 +136,7 @@ class ShardClaimsTest {
 
         see(10, paused);
 
-        assertThat(history).extracting(Turn::ended).containsExactly("Suspended", "Suspended");
+        assertThat(history).extracting(TermRecord::ended).containsExactly("Suspended", "Suspended");
     }
 
     @Test
@@ -151,8 +151,8 @@ class ShardClaimsTest {
         assertThat(history)
                 .hasSize(33)
                 .first()
-                .returns("PodDeleted", Turn::ended)
-                .returns("steady", Turn::pod);
+                .returns("PodDeleted", TermRecord::ended)
+                .returns("steady", TermRecord::pod);
     }
 
     private void see(int second, Pod... pods) {

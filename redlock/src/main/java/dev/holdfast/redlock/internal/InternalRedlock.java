@@ -23,6 +23,7 @@ import dev.holdfast.redlock.internal.lease.ClaimRegistry;
 import dev.holdfast.redlock.internal.lease.InternalLease;
 import dev.holdfast.redlock.internal.lease.LeaseState;
 import dev.holdfast.redlock.internal.loop.Engine;
+import dev.holdfast.redlock.internal.protocol.CandidatePriority;
 import dev.holdfast.redlock.internal.protocol.ExternalNode;
 import dev.holdfast.redlock.internal.protocol.FailureCause;
 import dev.holdfast.redlock.internal.protocol.InternalObserver;
@@ -31,7 +32,6 @@ import dev.holdfast.redlock.internal.protocol.LockNode;
 import dev.holdfast.redlock.internal.protocol.LockRecord;
 import dev.holdfast.redlock.internal.protocol.Request;
 import dev.holdfast.redlock.internal.protocol.SafetyRules;
-import dev.holdfast.redlock.internal.protocol.Standing;
 import dev.holdfast.redlock.internal.store.EngineLeaseStore;
 import dev.holdfast.redlock.internal.store.SavedLeases;
 import java.time.Duration;
@@ -277,14 +277,14 @@ public final class InternalRedlock implements Redlock {
      * Checks whether a quorum of nodes shows a waiter for this slot with a higher priority than the given one. That
      * waiter may be gone, or be backing off. Completes within about half a second, unless the nodes are overloaded.
      */
-    public CompletableFuture<Boolean> isBetterWaiting(Lock lock, int slot, Standing than) {
+    public CompletableFuture<Boolean> isBetterWaiting(Lock lock, int slot, CandidatePriority than) {
         return queueReader.hasHigherPriorityWaiter(lock.slotName(slot), than);
     }
 
     /**
      * Finds the holder name of the first waiter for this slot whose application is requesting the lock, if a quorum of
      * nodes shows one. A queue of a thousand waiters or more is too long to search. The result is then the empty string
-     * if any waiter has a higher priority than {@link Standing#IDLE}, and otherwise absent.
+     * if any waiter has a higher priority than {@link CandidatePriority#IDLE}, and otherwise absent.
      */
     public CompletableFuture<Optional<String>> findRequestingWaiter(Lock lock, int slot) {
         return queueReader.findWaiterWhoseAppWantsLock(lock.slotName(slot));

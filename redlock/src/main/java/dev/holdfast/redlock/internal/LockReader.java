@@ -38,7 +38,7 @@ final class LockReader {
                     .forEach(node -> engine.send(node, new Request.Observe(slotName, "", 0), reply -> {
                         switch (reply) {
                             case Reply.Observed seen ->
-                                watch.recordObservation(node, seen.record(), seen.number(), engine.now());
+                                watch.recordObservation(node, seen.record(), seen.maxToken(), engine.now());
                             case Reply.NoVote(var reason) -> faults.add(new NodeFault(engine.address(node), reason));
                             case Reply.Unreachable(var reason) ->
                                 faults.add(new NodeFault(engine.address(node), reason));

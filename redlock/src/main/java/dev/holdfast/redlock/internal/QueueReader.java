@@ -5,9 +5,9 @@ import static java.util.concurrent.CompletableFuture.completedFuture;
 import dev.holdfast.redlock.internal.lease.ClaimRegistry;
 import dev.holdfast.redlock.internal.loop.CongestionThrottle;
 import dev.holdfast.redlock.internal.loop.Engine;
+import dev.holdfast.redlock.internal.protocol.CandidatePriority;
 import dev.holdfast.redlock.internal.protocol.Reply;
 import dev.holdfast.redlock.internal.protocol.Request;
-import dev.holdfast.redlock.internal.protocol.Standing;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
@@ -46,7 +46,7 @@ final class QueueReader {
     }
 
     /** Whether a waiter with a higher priority is queued. See {@link InternalRedlock#isBetterWaiting}. */
-    CompletableFuture<Boolean> hasHigherPriorityWaiter(String slotName, Standing referencePriority) {
+    CompletableFuture<Boolean> hasHigherPriorityWaiter(String slotName, CandidatePriority referencePriority) {
         return hasWaitersAhead(
                 slotName,
                 claimRegistry.dummyWaiterIdForRankQuery(
@@ -59,7 +59,7 @@ final class QueueReader {
      * waiters are idle, this costs one short request to each node.
      */
     CompletableFuture<Optional<String>> findWaiterWhoseAppWantsLock(String slotName) {
-        return hasHigherPriorityWaiter(slotName, Standing.IDLE)
+        return hasHigherPriorityWaiter(slotName, CandidatePriority.IDLE)
                 .thenCompose(isWaiting -> isWaiting
                         ? findWaiterWhoseAppWantsLockIfQueueIsShort(slotName)
                         : completedFuture(Optional.empty()));
@@ -89,7 +89,7 @@ final class QueueReader {
         lastQueueListing
                 .getAndSet(result)
                 .thenCompose(_ -> firstNameReportedByQuorum(
-                        new Request.Enlist(slotName, "", 0), QueueReader::namesOfWaitersWhoseAppWantsLock))
+                        new Request.Register(slotName, "", 0), QueueReader::namesOfWaitersWhoseAppWantsLock))
                 .thenAccept(result::complete);
         return result;
     }

@@ -48,20 +48,21 @@ public final class Roster implements AutoCloseable {
      * @param onRead receives the remaining TTL of each entry in milliseconds, or empty if too few nodes responded. It
      *     runs once, on the {@link Environment}'s callback executor, within about half a second
      */
-    public void enlist(String entry, Duration stays, Consumer<Optional<Map<String, Long>>> onRead) {
-        enlist(entry, stays, onRead, () -> onRead.accept(Optional.empty()));
+    public void register(String entry, Duration stays, Consumer<Optional<Map<String, Long>>> onRead) {
+        register(entry, stays, onRead, () -> onRead.accept(Optional.empty()));
     }
 
     /**
-     * Writes and reads like {@link #enlist(String, Duration, Consumer)}, and also reports when only the write has
+     * Writes and reads like {@link #register(String, Duration, Consumer)}, and also reports when only the write has
      * succeeded. Redis nodes that are in quarantine after a data loss store the entry, but do not count for the read,
      * because they may have lost other processes' entries.
      *
      * @param onStored runs instead of {@code onRead} if a quorum has stored the entry, but too few nodes are out of
      *     quarantine for the read. A later read of a quorum finds this entry
      */
-    public void enlist(String entry, Duration stays, Consumer<Optional<Map<String, Long>>> onRead, Runnable onStored) {
-        Request request = new Request.Enlist(name, entry, stays.toMillis());
+    public void register(
+            String entry, Duration stays, Consumer<Optional<Map<String, Long>>> onRead, Runnable onStored) {
+        Request request = new Request.Register(name, entry, stays.toMillis());
         engine.run(() -> {
             QuorumRead quorumRead = new QuorumRead(onRead, onStored);
             for (int node = 0; node < engine.nodeCount(); node++) {

@@ -160,7 +160,7 @@ class LeftoversTest {
                 1,
                 10_000,
                 0,
-                Request.Witness.NO_EXPIRY_EVIDENCE,
+                Request.ExpiryEvidence.NO_EXPIRY_EVIDENCE,
                 "",
                 new VirtualProcess(nodes).wallMicros());
     }

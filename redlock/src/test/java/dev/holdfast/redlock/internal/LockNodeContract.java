@@ -29,7 +29,7 @@ public abstract class LockNodeContract {
 
     private static final long KEEP = 3_600_000;
     private static final String FREE = LockRecord.FREE_LOCK_ATTEMPT_ID;
-    private static final Request.Witness NOTHING = Request.Witness.NO_EXPIRY_EVIDENCE;
+    private static final Request.ExpiryEvidence NOTHING = Request.ExpiryEvidence.NO_EXPIRY_EVIDENCE;
 
     /** Allows subclasses in other packages. */
     protected LockNodeContract() {}
@@ -78,8 +78,8 @@ public abstract class LockNodeContract {
 
     // ------ shorthands
 
-    private Reply.Forgotten forgotten(String nonce) {
-        return (Reply.Forgotten) ask(new Request.Status(nonce));
+    private Reply.PossibleDataLoss forgotten(String nonce) {
+        return (Reply.PossibleDataLoss) ask(new Request.Status(nonce));
     }
 
     /** Admits the node, and returns its new generation. */
@@ -88,34 +88,35 @@ public abstract class LockNodeContract {
     }
 
     private String admit(long floor, boolean durable) {
-        Reply.Forgotten loss = forgotten("n" + floor);
+        Reply.PossibleDataLoss loss = forgotten("n" + floor);
         assertThat(ask(new Request.Admit(loss.run(), loss.nonce(), floor, 60_000, durable)))
                 .isEqualTo(new Reply.Done());
         return ((Reply.Admitted) ask(new Request.Status("unused"))).generation();
     }
 
-    private static Request.Acquire acquire(String attempt, long operation, Request.Witness witness, long hint) {
-        return new Request.Acquire("a", attempt, operation, 2000, 0, witness, "", hint);
+    private static Request.Acquire acquire(
+            String attempt, long sequenceNumber, Request.ExpiryEvidence witness, long proposedToken) {
+        return new Request.Acquire("a", attempt, sequenceNumber, 2000, 0, witness, "", proposedToken);
     }
 
-    private Reply acquire(String attempt, long hint) {
-        return ask(acquire(attempt, 1, NOTHING, hint));
+    private Reply acquire(String attempt, long proposedToken) {
+        return ask(acquire(attempt, 1, NOTHING, proposedToken));
     }
 
-    private Reply acquireAs(String waiter, String attempt, long hint) {
-        return ask(new Request.Acquire("a", attempt, 1, 2000, 0, NOTHING, waiter, hint));
+    private Reply acquireAs(String waiter, String attempt, long proposedToken) {
+        return ask(new Request.Acquire("a", attempt, 1, 2000, 0, NOTHING, waiter, proposedToken));
     }
 
-    private Reply takeOver(String attempt, String from, long operation, long millis, long hint) {
-        return ask(acquire(attempt, 1, new Request.Witness(from, operation, millis), hint));
+    private Reply takeOver(String attempt, String from, long sequenceNumber, long millis, long proposedToken) {
+        return ask(acquire(attempt, 1, new Request.ExpiryEvidence(from, sequenceNumber, millis), proposedToken));
     }
 
-    private Reply renew(String attempt, long operation, long token) {
-        return ask(new Request.Renew("a", attempt, operation, 2000, 0, NOTHING, token));
+    private Reply renew(String attempt, long sequenceNumber, long token) {
+        return ask(new Request.Renew("a", attempt, sequenceNumber, 2000, 0, NOTHING, token));
     }
 
-    private Reply commit(String attempt, long operation, long token) {
-        return ask(new Request.Commit("a", attempt, operation, 2000, 0, token));
+    private Reply commit(String attempt, long sequenceNumber, long token) {
+        return ask(new Request.Commit("a", attempt, sequenceNumber, 2000, 0, token));
     }
 
     private Reply release(String attempt, Departure departure) {
@@ -128,7 +129,7 @@ public abstract class LockNodeContract {
 
     /** The lock's number, which is the token of its latest holder. */
     private long latestToken() {
-        return ask(new Request.Observe("a", "", 0)) instanceof Reply.Observed seen ? seen.number() : 0;
+        return ask(new Request.Observe("a", "", 0)) instanceof Reply.Observed seen ? seen.maxToken() : 0;
     }
 
     private Reply releaseTo(String attempt, String name) {
@@ -151,8 +152,8 @@ public abstract class LockNodeContract {
         return new Reply.Granted(number, false);
     }
 
-    private static Reply held(String attempt, long operation, long number) {
-        return new Reply.Held(new LockRecord(attempt, operation, 2000), number);
+    private static Reply held(String attempt, long sequenceNumber, long number) {
+        return new Reply.Held(new LockRecord(attempt, sequenceNumber, 2000), number);
     }
 
     // ------ voting
@@ -174,12 +175,12 @@ public abstract class LockNodeContract {
         assertThat(renew("x@p", 1, 5)).isInstanceOf(Reply.NoVote.class).isNotEqualTo(Reply.NoVote.STORED);
         assertThat(release("z@p", Departure.IN_ORDER)).isInstanceOf(Reply.NoVote.class);
         assertThat(renew("x@p", 2, 5)).isEqualTo(Reply.NoVote.STORED);
-        assertThat(ask(new Request.Enlist("r", "u 1", 60_000))).isEqualTo(Reply.NoVote.STORED);
+        assertThat(ask(new Request.Register("r", "u 1", 60_000))).isEqualTo(Reply.NoVote.STORED);
 
         admit(0);
 
         assertThat(acquire("y@p", 9)).isEqualTo(held("x@p", 2, 5));
-        assertThat(((Reply.Listed) ask(new Request.Enlist("r", "", 0))).entries())
+        assertThat(((Reply.Listed) ask(new Request.Register("r", "", 0))).entries())
                 .containsOnlyKeys("u 1");
     }
 
@@ -202,7 +203,7 @@ public abstract class LockNodeContract {
 
     @Test
     void admitIsACompareAndSetOnTheLossOfMemory() {
-        Reply.Forgotten loss = forgotten("n1");
+        Reply.PossibleDataLoss loss = forgotten("n1");
         Request.Admit other = new Request.Admit(loss.run(), "other", 7, 60_000, false);
         assertThat(ask(other)).isInstanceOf(Reply.NoVote.class);
         Request.Admit otherRun = new Request.Admit("0".repeat(loss.run().length()), loss.nonce(), 7, 60_000, false);
@@ -219,7 +220,7 @@ public abstract class LockNodeContract {
         acquire("x@p", 5);
         wipe();
         assertThat(renew("x@p", 2, 5)).isInstanceOf(Reply.NoVote.class);
-        Reply.Forgotten loss = forgotten("later");
+        Reply.PossibleDataLoss loss = forgotten("later");
         assertThat(loss.nonce()).isNotEqualTo(generation);
         assertThat(loss.generation()).isEmpty();
         assertThat(loss.max()).isZero();
@@ -228,9 +229,9 @@ public abstract class LockNodeContract {
 
     @Test
     void secondLossOfMemoryInvalidatesTheFirstNonce() {
-        Reply.Forgotten first = forgotten("n1");
+        Reply.PossibleDataLoss first = forgotten("n1");
         wipe();
-        Reply.Forgotten second = forgotten("n2");
+        Reply.PossibleDataLoss second = forgotten("n2");
         assertThat(second.run()).isEqualTo(first.run());
         assertThat(second.nonce()).isNotEqualTo(first.nonce());
         assertThat(ask(new Request.Admit(first.run(), first.nonce(), 0, 60_000, false)))
@@ -242,7 +243,7 @@ public abstract class LockNodeContract {
         admit(0);
         Reply.Admitted before = (Reply.Admitted) ask(new Request.Status("unused"));
         restartEmpty();
-        Reply.Forgotten after = forgotten("n");
+        Reply.PossibleDataLoss after = forgotten("n");
         assertThat(after.run()).isNotEqualTo(before.run());
         assertThat(after.generation()).isEmpty();
         assertThat(acquire("x@p", 5)).isInstanceOf(Reply.NoVote.class);
@@ -253,7 +254,7 @@ public abstract class LockNodeContract {
         String generation = admit(3, true);
         acquire("x@p", 5);
         restartWithData();
-        Reply.Forgotten loss = forgotten("n");
+        Reply.PossibleDataLoss loss = forgotten("n");
         assertThat(loss.durable()).isTrue();
         assertThat(loss.generation()).isEqualTo(generation);
         assertThat(loss.max()).isEqualTo(5);
@@ -277,7 +278,7 @@ public abstract class LockNodeContract {
         admit(3, false);
         acquire("x@p", 5);
         restartWithData();
-        Reply.Forgotten loss = forgotten("n");
+        Reply.PossibleDataLoss loss = forgotten("n");
         assertThat(loss.durable()).isFalse();
         assertThat(ask(new Request.Readmit("", 0))).isInstanceOf(Reply.NoVote.class);
         assertThat(ask(new Request.Admit(loss.run(), loss.nonce(), 1, 60_000, false)))
@@ -325,7 +326,7 @@ public abstract class LockNodeContract {
         acquire("x@p", 50);
         assertThat(ask(new Request.Acquire("b", "y@p", 1, 2000, 0, NOTHING, "", 1)))
                 .isEqualTo(granted(51));
-        assertThat(observe().number()).isEqualTo(50);
+        assertThat(observe().maxToken()).isEqualTo(50);
     }
 
     @Test
@@ -382,7 +383,7 @@ public abstract class LockNodeContract {
         admit(0, false);
         acquire("x@p", 9);
         restartWithData();
-        Reply.Forgotten loss = forgotten("n");
+        Reply.PossibleDataLoss loss = forgotten("n");
         ask(new Request.Admit(loss.run(), loss.nonce(), 20, 60_000, false));
         ask(new Request.Status("unused"));
         assertThat(commit("x@p", 2, 20)).isEqualTo(new Reply.Overtaken(20));
@@ -403,7 +404,7 @@ public abstract class LockNodeContract {
         admit(0);
         acquire("x@p", 5);
         assertThat(acquire("x@p", 9)).isEqualTo(new Reply.Stale());
-        assertThat(observe().number()).isEqualTo(5);
+        assertThat(observe().maxToken()).isEqualTo(5);
     }
 
     @Test
@@ -434,7 +435,7 @@ public abstract class LockNodeContract {
         assertThat(renew("x@p", 8, 5)).isEqualTo(new Reply.Done());
         assertThat(renew("x@p", 7, 5)).isEqualTo(new Reply.Stale());
         assertThat(renew("x@p", 8, 5)).isEqualTo(new Reply.Stale());
-        assertThat(observe().record().operation()).isEqualTo(8);
+        assertThat(observe().record().sequenceNumber()).isEqualTo(8);
     }
 
     @Test
@@ -455,9 +456,9 @@ public abstract class LockNodeContract {
     void renewalTakesOverARecordWatchedForItsWholeLease() {
         admit(0);
         acquire("x@p", 5);
-        var early = new Request.Renew("a", "y@p", 4, 2000, 0, new Request.Witness("x@p", 1, 1999), 9);
+        var early = new Request.Renew("a", "y@p", 4, 2000, 0, new Request.ExpiryEvidence("x@p", 1, 1999), 9);
         assertThat(ask(early)).isEqualTo(held("x@p", 1, 5));
-        var late = new Request.Renew("a", "y@p", 5, 2000, 0, new Request.Witness("x@p", 1, 2000), 9);
+        var late = new Request.Renew("a", "y@p", 5, 2000, 0, new Request.ExpiryEvidence("x@p", 1, 2000), 9);
         assertThat(ask(late)).isEqualTo(new Reply.Done());
         assertThat(observe()).isEqualTo(new Reply.Observed(new LockRecord("y@p", 5, 2000), 9, 0));
     }
@@ -495,7 +496,8 @@ public abstract class LockNodeContract {
         bar("a", "bar");
         admit(3);
         assertThat(acquire("x@p", 5)).as("barred before the node voted").isEqualTo(new Reply.Held(bar, 3));
-        assertThat(takeOver("x@p", bar.attempt(), bar.operation(), KEEP, 5)).isEqualTo(new Reply.Held(bar, 3));
+        assertThat(takeOver("x@p", bar.attempt(), bar.sequenceNumber(), KEEP, 5))
+                .isEqualTo(new Reply.Held(bar, 3));
         bar("a", "lift");
         assertThat(acquire("x@p", 5)).isEqualTo(granted(5));
 
@@ -708,21 +710,21 @@ public abstract class LockNodeContract {
         Reply.Observed change = Objects.requireNonNull(received, "no notification");
         assertThat(change.record().attempt()).isEqualTo("x@p");
         assertThat(change.record().leaseMillis()).isEqualTo(2000);
-        assertThat(change.number()).isEqualTo(5);
+        assertThat(change.maxToken()).isEqualTo(5);
     }
 
     // ------ rosters
 
-    private Map<String, Long> enlist(String entry, long millis) {
-        return ((Reply.Listed) ask(new Request.Enlist("a#pods", entry, millis))).entries();
+    private Map<String, Long> register(String entry, long millis) {
+        return ((Reply.Listed) ask(new Request.Register("a#pods", entry, millis))).entries();
     }
 
     @Test
     void nodeThatIsNotAdmittedKeepsNoRoster() {
-        assertThat(ask(new Request.Enlist("a#pods", "p 1", 60_000))).isInstanceOf(Reply.NoVote.class);
+        assertThat(ask(new Request.Register("a#pods", "p 1", 60_000))).isInstanceOf(Reply.NoVote.class);
         admit(0);
 
-        assertThat(enlist("", 0)).isEmpty();
+        assertThat(register("", 0)).isEmpty();
     }
 
     @Test
@@ -731,34 +733,34 @@ public abstract class LockNodeContract {
         ask(new Request.Observe("a", "1.asking@p", 60_000));
         ask(new Request.Observe("a", "2@q", 60_000));
 
-        assertThat(((Reply.Listed) ask(new Request.Enlist("a", "", 0))).entries())
+        assertThat(((Reply.Listed) ask(new Request.Register("a", "", 0))).entries())
                 .containsOnlyKeys("1.asking@p", "2@q");
     }
 
     @Test
     void entryReplacesOnlyThoseWithTheSameFirstWord() {
         admit(0);
-        enlist("p-1 old", 600_000);
-        enlist("p-10 other", 600_000);
+        register("p-1 old", 600_000);
+        register("p-10 other", 600_000);
 
-        Map<String, Long> entries = enlist("p-1 new", 60_000);
+        Map<String, Long> entries = register("p-1 new", 60_000);
 
         assertThat(entries).containsOnlyKeys("p-1 new", "p-10 other").containsEntry("p-1 new", 60_000L);
         assertThat(entries.get("p-10 other")).isBetween(500_000L, 600_000L);
-        assertThat(enlist("", 0)).containsOnlyKeys("p-1 new", "p-10 other");
+        assertThat(register("", 0)).containsOnlyKeys("p-1 new", "p-10 other");
         assertThat(observe().record()).isEqualTo(NOT_HELD);
     }
 
     @Test
     void entryLapsesUnlessItIsWrittenAgain() {
         admit(0);
-        enlist("p 1", 20);
-        enlist("q 1", 20);
-        enlist("q 1", 60_000);
+        register("p 1", 20);
+        register("q 1", 20);
+        register("q 1", 60_000);
 
         pause(50);
 
-        assertThat(enlist("", 0)).containsOnlyKeys("q 1");
+        assertThat(register("", 0)).containsOnlyKeys("q 1");
     }
 
     /** Otherwise each look of a pod would make all others look. */
@@ -772,10 +774,10 @@ public abstract class LockNodeContract {
         node().flush();
         assertThat(news.tryAcquire(10, TimeUnit.SECONDS)).as("subscribed").isTrue();
 
-        enlist("p 1", 60_000);
-        enlist("p 1", 60_000);
-        enlist("", 0);
-        enlist("p 2", 60_000);
+        register("p 1", 60_000);
+        register("p 1", 60_000);
+        register("", 0);
+        register("p 2", 60_000);
         acquire("x@p", 5);
 
         assertThat(later.tryAcquire(10, TimeUnit.SECONDS)).as("in order").isTrue();

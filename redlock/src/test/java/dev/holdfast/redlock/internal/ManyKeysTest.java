@@ -96,7 +96,7 @@ class ManyKeysTest {
                                 1,
                                 LEASE.toMillis(),
                                 0,
-                                Request.Witness.NO_EXPIRY_EVIDENCE,
+                                Request.ExpiryEvidence.NO_EXPIRY_EVIDENCE,
                                 "",
                                 new VirtualProcess(nodes).wallMicros()));
             }

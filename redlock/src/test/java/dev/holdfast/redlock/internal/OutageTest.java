@@ -9,8 +9,8 @@ import dev.holdfast.redlock.Lock;
 import dev.holdfast.redlock.NodeStatus;
 import dev.holdfast.redlock.internal.acquire.InternalContender;
 import dev.holdfast.redlock.internal.loop.Engine;
+import dev.holdfast.redlock.internal.protocol.CandidatePriority;
 import dev.holdfast.redlock.internal.protocol.Request;
-import dev.holdfast.redlock.internal.protocol.Standing;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -73,7 +73,7 @@ class OutageTest {
                             1,
                             LEASE.toMillis(),
                             0,
-                            Request.Witness.NO_EXPIRY_EVIDENCE,
+                            Request.ExpiryEvidence.NO_EXPIRY_EVIDENCE,
                             "",
                             5));
         }
@@ -123,7 +123,7 @@ class OutageTest {
             process.setCutOff(true);
             InternalContender contender = world.client("p" + rank, lease, process)
                     .contend(Lock.named("l", lease), Contender.FOREVER, _ -> holders.add(rank));
-            contender.stand(Standing.WORKS, rank);
+            contender.setPriority(CandidatePriority.WORKS, rank);
             contender.start();
         }
         world.advance(lease);

@@ -156,7 +156,7 @@ class OverdueHolderTest {
     void callerGoesOnAfterASplitVoteOfTwoNodes() {
         nodes.server(2).reachable(false);
         Request.Acquire rival = new Request.Acquire(
-                LOCK.name(), "x.1@rival", 1, LEASE.toMillis(), 0, Request.Witness.NO_EXPIRY_EVIDENCE, "", 5);
+                LOCK.name(), "x.1@rival", 1, LEASE.toMillis(), 0, Request.ExpiryEvidence.NO_EXPIRY_EVIDENCE, "", 5);
         nodes.server(1).write(rival);
         CompletableFuture<Acquisition> asked = tryWithSkew(0);
 

@@ -78,7 +78,8 @@ class PinTest {
         long token = pod.redlock.wallTime().plusSeconds(60).toEpochMilli() * 1000;
         for (int node = 0; node < 2; node++) {
             nodes.server(node)
-                    .write(new Request.Renew(LOCK.name(), "x@x", 1, 1, 0, Request.Witness.NO_EXPIRY_EVIDENCE, token));
+                    .write(new Request.Renew(
+                            LOCK.name(), "x@x", 1, 1, 0, Request.ExpiryEvidence.NO_EXPIRY_EVIDENCE, token));
             nodes.server(node).write(new Request.Release(LOCK.name(), "x@x", 2, 0, Lease.Departure.IN_ORDER, "", 0));
         }
         acquireAsync(pod.redlock, LOCK, Duration.ZERO)

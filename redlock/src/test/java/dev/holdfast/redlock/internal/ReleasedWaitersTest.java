@@ -5,7 +5,7 @@ import static org.awaitility.Awaitility.await;
 
 import dev.holdfast.redlock.Lock;
 import dev.holdfast.redlock.NodeStatus;
-import dev.holdfast.redlock.internal.protocol.Standing;
+import dev.holdfast.redlock.internal.protocol.CandidatePriority;
 import dev.holdfast.redlock.internal.redis.RedisCluster;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -51,7 +51,7 @@ class ReleasedWaitersTest {
         try (RedisCluster cluster = new RedisCluster(1, LEASE)) {
             CompletableFuture<Optional<Map<String, Long>>> roster = new CompletableFuture<>();
 
-            restore(cluster, "failing").unreachableMarksRoster().enlist("", Duration.ZERO, roster::complete);
+            restore(cluster, "failing").unreachableMarksRoster().register("", Duration.ZERO, roster::complete);
 
             assertThat(roster.get().orElseThrow()).containsOnlyKeys("payments");
         }
@@ -66,7 +66,7 @@ class ReleasedWaitersTest {
                 .orElseThrow();
         long place = Long.parseLong(idle.id().substring(0, idle.id().indexOf('.')));
 
-        assertThat(Instant.EPOCH.plus(place - Standing.IDLE.queuePosition(0, 0), ChronoUnit.MICROS))
+        assertThat(Instant.EPOCH.plus(place - CandidatePriority.IDLE.queuePosition(0, 0), ChronoUnit.MICROS))
                 .isBetween(idle.expiry().minus(LEASE), idle.expiry());
     }
 

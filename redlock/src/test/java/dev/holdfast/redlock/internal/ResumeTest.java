@@ -324,7 +324,7 @@ class ResumeTest {
         pod.acquireAndSave(Lock.key("fits", LEASE)).save("x".repeat(1000));
         InternalLease lease = pod.acquireAndSave(LOCK);
 
-        lease.save("é".repeat(SavedLeases.LONGEST_NOTE));
+        lease.save("é".repeat(SavedLeases.MAX_NOTE_LENGTH));
         nodes.advance(LEASE);
 
         assertThat(lease.promise()).isPositive();
@@ -337,7 +337,7 @@ class ResumeTest {
     void longerNoteIsRefused() {
         InternalLease lease = pod.acquireAndSave(LOCK);
 
-        assertThatIllegalArgumentException().isThrownBy(() -> lease.save("x".repeat(SavedLeases.LONGEST_NOTE + 1)));
+        assertThatIllegalArgumentException().isThrownBy(() -> lease.save("x".repeat(SavedLeases.MAX_NOTE_LENGTH + 1)));
     }
 
     @Test

@@ -88,7 +88,7 @@ class SeveralHoldersTest {
                             1,
                             LEASE.toMillis(),
                             0,
-                            Request.Witness.NO_EXPIRY_EVIDENCE,
+                            Request.ExpiryEvidence.NO_EXPIRY_EVIDENCE,
                             "",
                             5));
         }
@@ -112,7 +112,7 @@ class SeveralHoldersTest {
                             1,
                             LEASE.toMillis(),
                             0,
-                            Request.Witness.NO_EXPIRY_EVIDENCE,
+                            Request.ExpiryEvidence.NO_EXPIRY_EVIDENCE,
                             "",
                             5));
         }

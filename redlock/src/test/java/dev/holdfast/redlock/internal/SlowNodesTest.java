@@ -89,7 +89,7 @@ class SlowNodesTest {
         nodes.advance(LEASE.dividedBy(2));
         nodes.server(1)
                 .write(new Request.Acquire(
-                        LOCK.name(), "x.1@b", 1, 10_000, 0, Request.Witness.NO_EXPIRY_EVIDENCE, "", 5));
+                        LOCK.name(), "x.1@b", 1, 10_000, 0, Request.ExpiryEvidence.NO_EXPIRY_EVIDENCE, "", 5));
         nodes.server(0).onCall(sent::addAll);
 
         CompletableFuture<Acquisition> result = acquireAsync(a, LOCK, Duration.ZERO);
@@ -106,7 +106,7 @@ class SlowNodesTest {
         nodes.server(2).freezeAfterSlowResponses();
         nodes.server(1)
                 .write(new Request.Acquire(
-                        LOCK.name(), "x.1@b", 1, 10_000, 0, Request.Witness.NO_EXPIRY_EVIDENCE, "", 5));
+                        LOCK.name(), "x.1@b", 1, 10_000, 0, Request.ExpiryEvidence.NO_EXPIRY_EVIDENCE, "", 5));
         nodes.server(0).onCall(sent::addAll);
 
         acquireAsync(a, LOCK, Duration.ZERO);

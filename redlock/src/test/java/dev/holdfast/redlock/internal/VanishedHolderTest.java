@@ -37,7 +37,7 @@ class VanishedHolderTest {
                             1,
                             lease.toMillis(),
                             0,
-                            Request.Witness.NO_EXPIRY_EVIDENCE,
+                            Request.ExpiryEvidence.NO_EXPIRY_EVIDENCE,
                             "",
                             5));
         }

@@ -1,6 +1,6 @@
 package dev.holdfast.redlock.internal;
 
-import static dev.holdfast.redlock.internal.protocol.Standing.LAST_PREFERENCE;
+import static dev.holdfast.redlock.internal.protocol.CandidatePriority.LAST_PREFERENCE;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.redlock.Acquisition;
@@ -8,7 +8,7 @@ import dev.holdfast.redlock.Contender;
 import dev.holdfast.redlock.Lease;
 import dev.holdfast.redlock.Lock;
 import dev.holdfast.redlock.internal.acquire.InternalContender;
-import dev.holdfast.redlock.internal.protocol.Standing;
+import dev.holdfast.redlock.internal.protocol.CandidatePriority;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -24,8 +24,12 @@ import org.junit.jupiter.params.provider.MethodSource;
 /** Standings and preferences are one order of the waiters, in which the standing counts first. */
 class WaiterOrderTest {
 
-    private static final List<Standing> BEST_FIRST =
-            List.of(Standing.WORKS, Standing.DEGRADED, Standing.STARTING, Standing.FAILING, Standing.LEAVING);
+    private static final List<CandidatePriority> BEST_FIRST = List.of(
+            CandidatePriority.WORKS,
+            CandidatePriority.DEGRADED,
+            CandidatePriority.STARTING,
+            CandidatePriority.FAILING,
+            CandidatePriority.LEAVING);
 
     private static final Duration LEASE = Duration.ofSeconds(10);
     private static final Duration MOMENT = Duration.ofMillis(50);
@@ -51,19 +55,21 @@ class WaiterOrderTest {
             });
         }
 
-        void stand(Standing standing, int preference) {
-            rank = BEST_FIRST.indexOf(standing) * (LAST_PREFERENCE + 1) + preference;
-            contender.stand(standing, preference);
+        void setPriority(CandidatePriority priority, int preference) {
+            rank = BEST_FIRST.indexOf(priority) * (LAST_PREFERENCE + 1) + preference;
+            contender.setPriority(priority, preference);
         }
 
         void standAnywhere(Random random) {
-            stand(random.nextInt(3) == 0 ? Standing.STARTING : Standing.WORKS, random.nextInt(LAST_PREFERENCE + 1));
+            setPriority(
+                    random.nextInt(3) == 0 ? CandidatePriority.STARTING : CandidatePriority.WORKS,
+                    random.nextInt(LAST_PREFERENCE + 1));
         }
     }
 
     private Candidate candidate(String name, int preference) {
         Candidate candidate = new Candidate(name);
-        candidate.stand(Standing.WORKS, preference);
+        candidate.setPriority(CandidatePriority.WORKS, preference);
         candidate.contender.start();
         nodes.advance(MOMENT);
         return candidate;
@@ -110,23 +116,24 @@ class WaiterOrderTest {
     @Test
     void noPreferenceCrossesTheFrontOfAStandingHoweverLongTheWaiterHasWaited() {
         Random random = new Random(37);
-        List<Standing> standings = List.of(Standing.values());
+        List<CandidatePriority> standings = List.of(CandidatePriority.values());
         for (int i = 0; i < 2000; i++) {
-            Standing standing = standings.get(random.nextInt(standings.size()));
+            CandidatePriority priority = standings.get(random.nextInt(standings.size()));
             long place =
-                    standing.queuePosition(NOW - random.nextLong(-YEAR, YEAR), random.nextInt(-1, LAST_PREFERENCE + 3));
+                    priority.queuePosition(NOW - random.nextLong(-YEAR, YEAR), random.nextInt(-1, LAST_PREFERENCE + 3));
 
-            for (Standing other : standings) {
+            for (CandidatePriority other : standings) {
                 assertThat(place < other.queuePositionBehindHigherPriorities(NOW))
-                        .isEqualTo(standing.compareTo(other) < 0);
+                        .isEqualTo(priority.compareTo(other) < 0);
             }
-            assertThat(Standing.couldWork(place, NOW)).isEqualTo(standing.compareTo(Standing.FAILING) < 0);
+            assertThat(CandidatePriority.couldWork(place, NOW))
+                    .isEqualTo(priority.compareTo(CandidatePriority.FAILING) < 0);
             assertThat(Long.toString(place)).as("nodes compare places as text").hasSize(16);
         }
         assertThat(standings)
-                .extracting(standing -> (standing.queuePosition(NOW, 0) - NOW) / 1e15)
+                .extracting(priority -> (priority.queuePosition(NOW, 0) - NOW) / 1e15)
                 .containsExactly(0.0, 3.25, 3.439453125, 4.0, 6.0, 7.0);
-        assertThat((Standing.STARTING.queuePositionBehindHigherPriorities(NOW) - NOW) / 1e15)
+        assertThat((CandidatePriority.STARTING.queuePositionBehindHigherPriorities(NOW) - NOW) / 1e15)
                 .isEqualTo(3.5);
     }
 
@@ -213,8 +220,8 @@ class WaiterOrderTest {
         Candidate holder = candidate("holder", LAST_PREFERENCE);
         candidate("waiter", preference);
 
-        CompletableFuture<Boolean> thanStarting = holder.client.isBetterWaiting(LOCK, 0, Standing.STARTING);
-        CompletableFuture<Boolean> thanWorking = holder.client.isBetterWaiting(LOCK, 0, Standing.WORKS);
+        CompletableFuture<Boolean> thanStarting = holder.client.isBetterWaiting(LOCK, 0, CandidatePriority.STARTING);
+        CompletableFuture<Boolean> thanWorking = holder.client.isBetterWaiting(LOCK, 0, CandidatePriority.WORKS);
         nodes.advance(MOMENT);
 
         assertThat(thanStarting).isCompletedWithValue(true);

@@ -7,7 +7,7 @@ import dev.holdfast.redlock.Acquisition;
 import dev.holdfast.redlock.Contender;
 import dev.holdfast.redlock.Lease;
 import dev.holdfast.redlock.Lock;
-import dev.holdfast.redlock.internal.protocol.Standing;
+import dev.holdfast.redlock.internal.protocol.CandidatePriority;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -126,7 +126,7 @@ class WaitingProcessesTest {
                 crowd.nodes.client("idle", LEASE, new VirtualProcess(crowd.nodes));
             }
             for (int step = 0; step < 1000; step++) {
-                var isWaiting = other.isBetterWaiting(KEY, 0, Standing.STARTING);
+                var isWaiting = other.isBetterWaiting(KEY, 0, CandidatePriority.STARTING);
                 crowd.nodes.advance(LEASE.dividedBy(100));
                 assertThat(isWaiting).isCompletedWithValue(waiters == 1);
             }

@@ -201,10 +201,10 @@ final class Checker {
         checkAcknowledged(app, lease, seen, sentAcquisition == null ? 0 : simulation.now - sentAcquisition.at);
         require(token > seen.writtenToResource, I13, "the resource refused a new holder");
         seen.writtenToResource = token;
-        if (app.sent(lease).dirty && !app.lock().lockDelay().isZero()) {
+        if (app.sent(lease).needsLockDelay && !app.lock().lockDelay().isZero()) {
             simulation.statistics.add(Count.LOCK_DELAY_WAITS);
         }
-        checkLockDelay(app, app.sent(lease).dirty, seen.latest);
+        checkLockDelay(app, app.sent(lease).needsLockDelay, seen.latest);
         ReliedOnLease reliedOnLease = new ReliedOnLease(app, lease, simulation.settings.maxRequestedValidity);
         reliedOnLease.requestValidity(simulation.now);
         checkQuorumProtects(seen, reliedOnLease);
@@ -306,7 +306,7 @@ final class Checker {
         }
         requireInternal(storedBy >= settings.nodes / 2 + 1, I10, "no quorum stores the token");
         long delay = app.lock().lockDelay().toNanos();
-        if (attempt.dirty && delay > 0) {
+        if (attempt.needsLockDelay && delay > 0) {
             require(took >= delay * 0.85, "lockDelay was skipped for a lease from a vanished holder");
         } else if ((!attempt.mayBeDirty || delay == 0) && settings.election.isEmpty()) {
             // An election reports the lease in a later event, and its process may pause before that.

@@ -88,8 +88,9 @@ final class DifferentialFuzz {
         return switch (reply) {
             case Reply.NoVote _ -> reply.equals(Reply.NoVote.STORED) ? reply : new Reply.NoVote("");
             case Reply.Admitted admitted -> new Reply.Admitted("", "", admitted.max());
-            case Reply.Forgotten loss ->
-                new Reply.Forgotten("", "", loss.generation().isEmpty() ? "" : "some", loss.max(), loss.durable());
+            case Reply.PossibleDataLoss loss ->
+                new Reply.PossibleDataLoss(
+                        "", "", loss.generation().isEmpty() ? "" : "some", loss.max(), loss.durable());
             // The nodes' clocks differ, so only the time that an entry was written with can be compared.
             case Reply.Listed(var entries) -> {
                 Map<String, Long> rounded = new TreeMap<>(entries);
@@ -106,7 +107,7 @@ final class DifferentialFuzz {
         Reply expected = model.apply(status);
         Reply actual = contract.ask(status);
         assertThat(normalize(actual)).as("seed %d", seed).isEqualTo(normalize(expected));
-        if (expected instanceof Reply.Forgotten mine && actual instanceof Reply.Forgotten theirs) {
+        if (expected instanceof Reply.PossibleDataLoss mine && actual instanceof Reply.PossibleDataLoss theirs) {
             long floor = random.nextInt(3) * 40L;
             boolean durable = random.nextBoolean();
             model.apply(new Request.Admit(mine.run(), mine.nonce(), floor, 60_000, durable));
@@ -128,20 +129,22 @@ final class DifferentialFuzz {
         String attempt = ATTEMPTS[random.nextInt(ATTEMPTS.length)];
         String waiter = WAITERS[random.nextInt(WAITERS.length)];
         NodeState.Entry at = model.entry(lock);
-        long operation = at.attempt().equals(attempt) ? Math.max(1, at.operation() - 1 + random.nextInt(4)) : 1;
+        long sequenceNumber =
+                at.attempt().equals(attempt) ? Math.max(1, at.sequenceNumber() - 1 + random.nextInt(4)) : 1;
         long lease = LEASES[random.nextInt(LEASES.length)];
         long keep = random.nextBoolean() ? 0 : 3_600_000;
         long number = Math.max(0, at.token() - 2 + random.nextInt(5));
         return switch (random.nextInt(11)) {
             case 0, 1, 2 ->
-                new Request.Acquire(lock, attempt, operation, lease, keep, witness(at), waiter, hint(number));
-            case 3, 4 -> new Request.Renew(lock, attempt, operation, lease, keep, witness(at), number);
-            case 5 -> new Request.Commit(lock, attempt, operation, lease, keep, number);
+                new Request.Acquire(
+                        lock, attempt, sequenceNumber, lease, keep, witness(at), waiter, proposedToken(number));
+            case 3, 4 -> new Request.Renew(lock, attempt, sequenceNumber, lease, keep, witness(at), number);
+            case 5 -> new Request.Commit(lock, attempt, sequenceNumber, lease, keep, number);
             case 6 ->
                 new Request.Release(
                         lock,
                         attempt,
-                        operation,
+                        sequenceNumber,
                         keep,
                         DEPARTURES[random.nextInt(DEPARTURES.length)],
                         NAMES[random.nextInt(NAMES.length)],
@@ -150,13 +153,13 @@ final class DifferentialFuzz {
             case 7 -> new Request.Observe(lock, waiter, 600_000);
             case 8 -> new Request.Keep(lock, attempt, random.nextInt(5), KEEP_MILLIS, number);
             case 9 ->
-                new Request.Enlist(
+                new Request.Register(
                         lock + "#pods", ENTRIES[random.nextInt(ENTRIES.length)], KEEP_MILLIS * (1 + random.nextInt(3)));
             default -> waiter.isEmpty() ? new Request.Observe(lock, "", 0) : new Request.Withdraw(lock, waiter);
         };
     }
 
-    private long hint(long number) {
+    private long proposedToken(long number) {
         return switch (random.nextInt(300)) {
             case 0 -> 1L << 52;
             case 1 -> Long.MAX_VALUE;
@@ -165,16 +168,17 @@ final class DifferentialFuzz {
         };
     }
 
-    private Request.Witness witness(NodeState.Entry at) {
+    private Request.ExpiryEvidence witness(NodeState.Entry at) {
         long millis = at.leaseMillis() - 1 + random.nextInt(3);
         return switch (random.nextInt(5)) {
-            case 0 -> Request.Witness.NO_EXPIRY_EVIDENCE;
-            case 1 -> new Request.Witness(ATTEMPTS[random.nextInt(ATTEMPTS.length)], at.operation(), millis);
-            case 2 -> new Request.Witness(at.attempt(), at.operation() + 1, millis);
+            case 0 -> Request.ExpiryEvidence.NO_EXPIRY_EVIDENCE;
+            case 1 ->
+                new Request.ExpiryEvidence(ATTEMPTS[random.nextInt(ATTEMPTS.length)], at.sequenceNumber(), millis);
+            case 2 -> new Request.ExpiryEvidence(at.attempt(), at.sequenceNumber() + 1, millis);
             default ->
                 at.attempt().equals(LockRecord.FREE_LOCK_ATTEMPT_ID)
-                        ? Request.Witness.NO_EXPIRY_EVIDENCE
-                        : new Request.Witness(at.attempt(), at.operation(), Math.max(0, millis));
+                        ? Request.ExpiryEvidence.NO_EXPIRY_EVIDENCE
+                        : new Request.ExpiryEvidence(at.attempt(), at.sequenceNumber(), Math.max(0, millis));
         };
     }
 

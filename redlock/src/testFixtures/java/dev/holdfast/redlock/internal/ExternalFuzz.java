@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.redlock.internal.protocol.ExternalNode;
 import dev.holdfast.redlock.internal.protocol.ExternalNode.Change;
-import dev.holdfast.redlock.internal.protocol.ExternalNode.Look;
-import dev.holdfast.redlock.internal.protocol.ExternalNode.Sight;
+import dev.holdfast.redlock.internal.protocol.ExternalNode.Probe;
+import dev.holdfast.redlock.internal.protocol.ExternalNode.ProbeResult;
 import dev.holdfast.redlock.internal.protocol.Members;
 import dev.holdfast.redlock.internal.protocol.Members.Member;
 import dev.holdfast.redlock.internal.protocol.Reply;
@@ -32,8 +32,8 @@ public final class ExternalFuzz {
     private final ExternalNode node;
     private final Runnable wipe;
     private final NodeState model = new NodeState(NodeRules.DEFAULT, "1", (_, _) -> {});
-    private Sight expected = Sight.without(new Reply.Stale());
-    private Sight actual = expected;
+    private ProbeResult expected = ProbeResult.without(new Reply.Stale());
+    private ProbeResult actual = expected;
     /** Each server has its own nonces. Both lists have them in the same order. */
     private final List<String> modelNonces = new ArrayList<>();
 
@@ -63,20 +63,20 @@ public final class ExternalFuzz {
 
     private void compareProbe(int step) {
         List<String> reached = IntStream.range(0, 3)
-                .mapToObj(_ -> random.nextInt(8) == 0 ? anyServer() : Look.NOBODY)
+                .mapToObj(_ -> random.nextInt(8) == 0 ? anyServer() : Probe.NOBODY)
                 .toList();
         String signature = List.of("", "s", "t").get(random.nextInt(3));
         List<String> clusters = random.nextBoolean() ? List.of("a", "b") : List.of("b", "a");
-        Function<Sight, Look> look = last -> new Look(
+        Function<ProbeResult, Probe> probe = last -> new Probe(
                 "n" + step,
                 true,
                 reached.stream().map(server -> named(server, last)).toList(),
                 LONG_MILLIS,
                 signature,
                 clusters);
-        CompletableFuture<Sight> answer = new CompletableFuture<>();
-        node.look(look.apply(actual), answer::complete);
-        expected = model.external.probe(look.apply(expected), 0);
+        CompletableFuture<ProbeResult> answer = new CompletableFuture<>();
+        node.probe(probe.apply(actual), answer::complete);
+        expected = model.external.probe(probe.apply(expected), 0);
         actual = answer.join();
         assertThat(normalize(actual, nodeNonces))
                 .as("seed %d, step %d: %s", seed, step, actual)
@@ -90,9 +90,9 @@ public final class ExternalFuzz {
                 .toList();
         int place = random.nextInt(3);
         boolean fits = random.nextInt(4) > 0;
-        Function<Sight, Change> change = last -> {
+        Function<ProbeResult, Change> change = last -> {
             Members members = new Members(any.stream()
-                    .map(member -> new Member(member.turn(), named(member.generation(), last)))
+                    .map(member -> new Member(member.epoch(), named(member.generation(), last)))
                     .toList());
             return switch (kind) {
                 case 0 -> new Change.Expel(fits ? last.generation() : "other");
@@ -120,26 +120,26 @@ public final class ExternalFuzz {
         return SERVERS.get(random.nextInt(SERVERS.size()));
     }
 
-    private static String named(String server, Sight last) {
+    private static String named(String server, ProbeResult last) {
         return server.equals("own") && !last.generation().isEmpty() ? last.generation() : server;
     }
 
-    private static List<Object> normalize(Sight sight, List<String> nonces) {
-        if (!nonces.contains(sight.generation())) {
-            nonces.add(sight.generation());
+    private static List<Object> normalize(ProbeResult probeResult, List<String> nonces) {
+        if (!nonces.contains(probeResult.generation())) {
+            nonces.add(probeResult.generation());
         }
-        List<String> members = sight.members().places().stream()
-                .map(member -> member.turn() + "."
+        List<String> members = probeResult.members().places().stream()
+                .map(member -> member.epoch() + "."
                         + (nonces.contains(member.generation())
                                 ? "nonce" + nonces.indexOf(member.generation())
                                 : member.generation()))
                 .toList();
         return List.of(
-                sight.status().getClass(),
-                nonces.indexOf(sight.generation()),
-                sight.greatestToken(),
+                probeResult.status().getClass(),
+                nonces.indexOf(probeResult.generation()),
+                probeResult.greatestToken(),
                 members,
-                sight.inUse(),
-                sight.signed());
+                probeResult.inUse(),
+                probeResult.signed());
     }
 }

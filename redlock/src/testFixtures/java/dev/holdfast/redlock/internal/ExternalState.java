@@ -1,8 +1,8 @@
 package dev.holdfast.redlock.internal;
 
 import dev.holdfast.redlock.internal.protocol.ExternalNode.Change;
-import dev.holdfast.redlock.internal.protocol.ExternalNode.Look;
-import dev.holdfast.redlock.internal.protocol.ExternalNode.Sight;
+import dev.holdfast.redlock.internal.protocol.ExternalNode.Probe;
+import dev.holdfast.redlock.internal.protocol.ExternalNode.ProbeResult;
 import dev.holdfast.redlock.internal.protocol.ExternalNode.Voter;
 import dev.holdfast.redlock.internal.protocol.Members;
 import dev.holdfast.redlock.internal.protocol.Reply;
@@ -101,41 +101,41 @@ final class ExternalState {
         return node.isAdmitted() ? Optional.of(new Voter(nodeIndex, node.generation(), shown)) : Optional.empty();
     }
 
-    Sight probe(Look look, long now) {
+    ProbeResult probe(Probe probe, long now) {
         boolean hadMarker = !node.generation().isEmpty();
         guard();
         int recorded = members.places().size();
         if (!hadMarker
                 && recorded > 0
-                && recorded != look.reached().size()
+                && recorded != probe.reached().size()
                 && IntStream.range(0, recorded).noneMatch(nodeIndex -> isInUse(nodeIndex, now))) {
             node.keepNonceIf(_ -> false);
             members = new Members(List.of());
         }
-        Reply status = node.apply(new Request.Status(replicationId() + look.nonce()), now);
+        Reply status = node.apply(new Request.Status(replicationId() + probe.nonce()), now);
         if (members.places().isEmpty()) {
-            members = Members.noServersRecorded(look.reached().size());
+            members = Members.noServersRecorded(probe.reached().size());
         }
         Set<Integer> inUse = new HashSet<>();
         for (int nodeIndex = 0; nodeIndex < members.places().size(); nodeIndex++) {
-            String reached = look.reached().size() == members.places().size()
-                    ? look.reached().get(nodeIndex)
-                    : Look.NOBODY;
-            if (reached.equals(members.memberAt(nodeIndex).generation()) && look.inUseMillis() > 0) {
-                used.put(nodeIndex, new Use(reached, now + rules.inUseMillis(look.inUseMillis())));
+            String reached = probe.reached().size() == members.places().size()
+                    ? probe.reached().get(nodeIndex)
+                    : Probe.NOBODY;
+            if (reached.equals(members.memberAt(nodeIndex).generation()) && probe.inUseMillis() > 0) {
+                used.put(nodeIndex, new Use(reached, now + rules.inUseMillis(probe.inUseMillis())));
             }
             if (isInUse(nodeIndex, now)) {
                 inUse.add(nodeIndex);
             }
         }
         Set<String> clusters = new HashSet<>();
-        if (!look.signature().isEmpty()) {
-            signed.put(look.clusters().getFirst(), look.signature());
-            look.clusters().stream()
-                    .filter(cluster -> look.signature().equals(signed.get(cluster)))
+        if (!probe.signature().isEmpty()) {
+            signed.put(probe.clusters().getFirst(), probe.signature());
+            probe.clusters().stream()
+                    .filter(cluster -> probe.signature().equals(signed.get(cluster)))
                     .forEach(clusters::add);
         }
-        return new Sight(node.runId, status, members, inUse, clusters);
+        return new ProbeResult(node.runId, status, members, inUse, clusters);
     }
 
     private boolean isInUse(int nodeIndex, long now) {
@@ -153,7 +153,7 @@ final class ExternalState {
             case Change.Enter(var nodeIndex, var expected, var member) -> {
                 boolean may = nodeIndex < members.places().size()
                         && members.memberAt(nodeIndex).equals(expected)
-                        && member.turn() > expected.turn()
+                        && member.epoch() > expected.epoch()
                         && (nodeIndex != own || rules.mayChangeOwnTurn(node.isAdmitted()))
                         && (member.generation().equals(expected.generation()) || !isInUse(nodeIndex, now));
                 if (may) {

@@ -210,13 +210,14 @@ public final class FakeExternalNodes {
         }
 
         @Override
-        public void look(Look look, Consumer<Sight> onSight) {
+        public void probe(Probe probe, Consumer<ProbeResult> onResult) {
             NodeState server = client.probeTargets[nodeIndex];
-            Look unused = new Look(look.nonce(), look.afresh(), look.reached(), 0, look.signature(), look.clusters());
-            Sight sight = client.cutOff.contains(server) || (look.afresh() && !client.connects)
-                    ? Sight.without(cutOff())
+            Probe unused =
+                    new Probe(probe.nonce(), probe.afresh(), probe.reached(), 0, probe.signature(), probe.clusters());
+            ProbeResult probeResult = client.cutOff.contains(server) || (probe.afresh() && !client.connects)
+                    ? ProbeResult.without(cutOff())
                     : server.external.probe(unused, 0);
-            time.schedule(ROUND_TRIP, () -> onSight.accept(sight));
+            time.schedule(ROUND_TRIP, () -> onResult.accept(probeResult));
         }
 
         @Override

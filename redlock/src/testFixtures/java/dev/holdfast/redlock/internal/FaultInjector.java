@@ -215,8 +215,8 @@ final class FaultInjector {
     }
 
     private static boolean hasMissed(Voter voter, Voter admitted) {
-        return voter.members().memberAt(admitted.place()).turn()
-                < admitted.member().turn();
+        return voter.members().memberAt(admitted.nodeIndex()).epoch()
+                < admitted.member().epoch();
     }
 
     private void restart(SimNode node) {

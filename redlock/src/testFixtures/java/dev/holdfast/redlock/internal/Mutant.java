@@ -243,13 +243,13 @@ record Mutant(
         }));
         all.add(ofNode("a take-over is a compare-and-set", s -> new SimNodeRules(s) {
             @Override
-            boolean isSameState(String attempt, long operation, Request.Witness witness) {
+            boolean isSameState(String attempt, long sequenceNumber, Request.ExpiryEvidence witness) {
                 return !witness.attempt().isEmpty();
             }
         }));
         all.add(ofNode("a take-over waits for the recorded lease", s -> new SimNodeRules(s) {
             @Override
-            boolean isWatchedLongEnough(long leaseMillis, Request.Witness witness) {
+            boolean isWatchedLongEnough(long leaseMillis, Request.ExpiryEvidence witness) {
                 return true;
             }
         }));
@@ -278,7 +278,7 @@ record Mutant(
                 "a watch is valid for one loss of memory",
                 s -> new SimRules(s) {
                     @Override
-                    public boolean isSameDataLoss(String watchedRun, String watchedNonce, Reply.Forgotten now) {
+                    public boolean isSameDataLoss(String watchedRun, String watchedNonce, Reply.PossibleDataLoss now) {
                         return watchedRun.equals(now.run());
                     }
                 },
@@ -299,7 +299,7 @@ record Mutant(
                 s -> new SimRules(s) {
                     @Override
                     public boolean maySkipQuarantine(
-                            @Nullable LastSeenDataGeneration remembered, Reply.Forgotten node) {
+                            @Nullable LastSeenDataGeneration remembered, Reply.PossibleDataLoss node) {
                         return !node.generation().isEmpty();
                     }
                 },
@@ -319,7 +319,7 @@ record Mutant(
                 s -> new SimRules(s) {
                     @Override
                     public boolean maySkipQuarantine(
-                            @Nullable LastSeenDataGeneration remembered, Reply.Forgotten node) {
+                            @Nullable LastSeenDataGeneration remembered, Reply.PossibleDataLoss node) {
                         return !node.generation().isEmpty() && node.durable();
                     }
                 },
@@ -420,18 +420,18 @@ record Mutant(
         }));
         all.add(ofNode("an outdated operation changes nothing", s -> new SimNodeRules(s) {
             @Override
-            boolean isNewer(long recorded, long operation) {
+            boolean isNewer(long recorded, long sequenceNumber) {
                 return true;
             }
         }));
         all.add(ofNode("the sender numbers its operations", s -> new SimNodeRules(s) {
             @Override
-            boolean isNewer(long recorded, long operation) {
+            boolean isNewer(long recorded, long sequenceNumber) {
                 return true;
             }
 
             @Override
-            long operation(long recorded, long operation) {
+            long sequenceNumber(long recorded, long sequenceNumber) {
                 return recorded + 1;
             }
         }));

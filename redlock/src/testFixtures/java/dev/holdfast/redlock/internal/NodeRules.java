@@ -28,25 +28,25 @@ public class NodeRules {
     }
 
     /** A take-over is a compare-and-set. It fails if the holder has renewed the record meanwhile. */
-    boolean isSameState(String attempt, long operation, Request.Witness witness) {
-        return attempt.equals(witness.attempt()) && operation == witness.operation();
+    boolean isSameState(String attempt, long sequenceNumber, Request.ExpiryEvidence witness) {
+        return attempt.equals(witness.attempt()) && sequenceNumber == witness.sequenceNumber();
     }
 
     /**
      * The contender must have watched the record for the lease in that record. Its own lease duration does not matter.
      */
-    boolean isWatchedLongEnough(long leaseMillis, Request.Witness witness) {
+    boolean isWatchedLongEnough(long leaseMillis, Request.ExpiryEvidence witness) {
         return witness.millis() >= leaseMillis;
     }
 
     /** An operation changes nothing if the node already has a later one of the same attempt. */
-    boolean isNewer(long recorded, long operation) {
-        return operation > recorded;
+    boolean isNewer(long recorded, long sequenceNumber) {
+        return sequenceNumber > recorded;
     }
 
     /** The sender numbers its operations. A count by the node would start again after the record has expired. */
-    long operation(long recorded, long operation) {
-        return operation;
+    long sequenceNumber(long recorded, long sequenceNumber) {
+        return sequenceNumber;
     }
 
     /** An attempt can commit a number only on a node where it has the lock. */

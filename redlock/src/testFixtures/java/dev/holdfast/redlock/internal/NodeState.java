@@ -60,9 +60,9 @@ public final class NodeState {
             long token,
             String owner,
             String attempt,
-            long operation,
+            long sequenceNumber,
             long leaseMillis,
-            boolean dirty,
+            boolean needsLockDelay,
             long writtenAt,
             long expiresAt) {}
 
@@ -117,10 +117,25 @@ public final class NodeState {
         if (!at.attempt.equals(LockRecord.FREE_LOCK_ATTEMPT_ID)
                 && rules.hasExpired(now - at.writtenAt, at.leaseMillis)) {
             at = new Entry(
-                    at.token, at.owner, LockRecord.FREE_LOCK_ATTEMPT_ID, 0, 0, at.dirty, at.writtenAt, at.expiresAt);
+                    at.token,
+                    at.owner,
+                    LockRecord.FREE_LOCK_ATTEMPT_ID,
+                    0,
+                    0,
+                    at.needsLockDelay,
+                    at.writtenAt,
+                    at.expiresAt);
         }
         return at.token < floor
-                ? new Entry(floor, "-", at.attempt, at.operation, at.leaseMillis, at.dirty, at.writtenAt, at.expiresAt)
+                ? new Entry(
+                        floor,
+                        "-",
+                        at.attempt,
+                        at.sequenceNumber,
+                        at.leaseMillis,
+                        at.needsLockDelay,
+                        at.writtenAt,
+                        at.expiresAt)
                 : at;
     }
 
@@ -206,7 +221,7 @@ public final class NodeState {
             case Request.Release release -> release(release, now);
             case Request.Keep keep -> keep(keep, now);
             case Request.Observe observe -> observe(observe, now);
-            case Request.Enlist enlist -> enlist(enlist, now);
+            case Request.Register register -> register(register, now);
             case Request.Withdraw withdraw -> {
                 leaveQueue(withdraw.lock(), withdraw.waiter());
                 yield new Reply.Done();
@@ -217,8 +232,8 @@ public final class NodeState {
         };
     }
 
-    private boolean isTakeable(Entry at, Request.Witness witness) {
-        return rules.isSameState(at.attempt, at.operation, witness)
+    private boolean isTakeable(Entry at, Request.ExpiryEvidence witness) {
+        return rules.isSameState(at.attempt, at.sequenceNumber, witness)
                 && rules.isWatchedLongEnough(at.leaseMillis, witness);
     }
 
@@ -227,7 +242,7 @@ public final class NodeState {
     }
 
     private static Reply held(Entry at) {
-        return new Reply.Held(new LockRecord(at.attempt, at.operation, at.leaseMillis), at.token);
+        return new Reply.Held(new LockRecord(at.attempt, at.sequenceNumber, at.leaseMillis), at.token);
     }
 
     /** Whether the next holder waits for {@code lockDelay} if another attempt takes this lock over. */
@@ -237,55 +252,55 @@ public final class NodeState {
 
     private Reply acquire(Request.Acquire lockRequest, long now) {
         Entry at = entry(lockRequest.lock(), now);
-        if (lockRequest.hint() >= IMPLAUSIBLE_TOKEN) {
+        if (lockRequest.proposedToken() >= IMPLAUSIBLE_TOKEN) {
             return new Reply.NoVote("a number from a clock beyond the year 2112");
         }
         if (at.attempt.equals(lockRequest.attempt())) {
             return new Reply.Stale();
         }
-        boolean dirty = at.dirty;
+        boolean needsLockDelay = at.needsLockDelay;
         if (!isFree(at)) {
-            boolean seen = isTakeable(at, lockRequest.witness());
+            boolean seen = isTakeable(at, lockRequest.evidence());
             boolean reserved = !lockRequest.waiter().isEmpty() && at.attempt.equals("~" + lockRequest.waiter());
             if (!seen && !reserved) {
                 return held(at);
             }
             if (seen && mayVanish(at)) {
-                dirty = true;
+                needsLockDelay = true;
                 markVanished(lockRequest.lock(), at.token, lockRequest.keepMillis(), now);
             }
         }
         leaveQueue(lockRequest.lock(), lockRequest.waiter());
-        long number = Math.max(lockRequest.hint(), at.token + 1);
+        long number = Math.max(lockRequest.proposedToken(), at.token + 1);
         raiseGreatestToken(number);
-        long operation = rules.operation(0, lockRequest.operation());
+        long sequenceNumber = rules.sequenceNumber(0, lockRequest.sequenceNumber());
         store(
                 lockRequest,
                 number,
                 lockRequest.attempt(),
                 lockRequest.attempt(),
-                operation,
+                sequenceNumber,
                 lockRequest.leaseMillis(),
-                dirty,
+                needsLockDelay,
                 lockRequest.keepMillis(),
                 now);
-        return new Reply.Granted(number, dirty);
+        return new Reply.Granted(number, needsLockDelay);
     }
 
     private Reply renew(Request.Renew lockRequest, long now) {
         Entry at = entry(lockRequest.lock(), now);
-        boolean dirty = at.dirty;
+        boolean needsLockDelay = at.needsLockDelay;
         boolean mine = at.attempt.equals(lockRequest.attempt());
         if (mine) {
-            if (!rules.isNewer(at.operation, lockRequest.operation())) {
+            if (!rules.isNewer(at.sequenceNumber, lockRequest.sequenceNumber())) {
                 return new Reply.Stale();
             }
         } else if (!isFree(at)) {
-            if (!isTakeable(at, lockRequest.witness())) {
+            if (!isTakeable(at, lockRequest.evidence())) {
                 return held(at);
             }
             if (mayVanish(at)) {
-                dirty = true;
+                needsLockDelay = true;
                 markVanished(lockRequest.lock(), at.token, lockRequest.keepMillis(), now);
             }
         }
@@ -296,15 +311,15 @@ public final class NodeState {
             owner = lockRequest.attempt();
             raiseGreatestToken(number);
         }
-        long operation = rules.operation(mine ? at.operation : 0, lockRequest.operation());
+        long sequenceNumber = rules.sequenceNumber(mine ? at.sequenceNumber : 0, lockRequest.sequenceNumber());
         store(
                 lockRequest,
                 number,
                 owner,
                 lockRequest.attempt(),
-                operation,
+                sequenceNumber,
                 lockRequest.leaseMillis(),
-                dirty,
+                needsLockDelay,
                 lockRequest.keepMillis(),
                 now);
         return new Reply.Done();
@@ -316,23 +331,24 @@ public final class NodeState {
         if (!rules.mayCommit(mine)) {
             return new Reply.Gone();
         }
-        if (mine && !rules.isNewer(at.operation, lockRequest.operation())) {
+        if (mine && !rules.isNewer(at.sequenceNumber, lockRequest.sequenceNumber())) {
             return new Reply.Stale();
         }
         if (!rules.mayBindToken(lockRequest.token(), at.token, at.owner.equals(lockRequest.attempt()))) {
             return new Reply.Overtaken(at.token);
         }
         raiseGreatestToken(lockRequest.token());
-        long operation = mine ? rules.operation(at.operation, lockRequest.operation()) : at.operation;
+        long sequenceNumber =
+                mine ? rules.sequenceNumber(at.sequenceNumber, lockRequest.sequenceNumber()) : at.sequenceNumber;
         long lease = mine ? lockRequest.leaseMillis() : at.leaseMillis;
         store(
                 lockRequest,
                 lockRequest.token(),
                 lockRequest.attempt(),
                 at.attempt,
-                operation,
+                sequenceNumber,
                 lease,
-                at.dirty,
+                at.needsLockDelay,
                 lockRequest.keepMillis(),
                 now);
         return new Reply.Done();
@@ -351,9 +367,9 @@ public final class NodeState {
                     now);
         }
         boolean isOutdated = lockRequest.departure() == Departure.IN_ORDER
-                && at.dirty
+                && at.needsLockDelay
                 && !clearVanished(lockRequest.lock(), lockRequest.token(), now);
-        boolean dirty = isOutdated || rules.isDirtyAfter(lockRequest.departure(), at.dirty);
+        boolean needsLockDelay = isOutdated || rules.isDirtyAfter(lockRequest.departure(), at.needsLockDelay);
         String successor =
                 lockRequest.successor().isEmpty() ? "" : newestPlace(lockRequest.lock(), lockRequest.successor(), now);
         if (successor.isEmpty()) {
@@ -364,7 +380,7 @@ public final class NodeState {
                     LockRecord.FREE_LOCK_ATTEMPT_ID,
                     0,
                     0,
-                    dirty,
+                    needsLockDelay,
                     lockRequest.keepMillis(),
                     now);
         } else {
@@ -374,9 +390,9 @@ public final class NodeState {
                     at.token,
                     "-",
                     reserved,
-                    lockRequest.operation(),
+                    lockRequest.sequenceNumber(),
                     lockRequest.reserveMillis(),
-                    dirty,
+                    needsLockDelay,
                     lockRequest.keepMillis(),
                     now);
         }
@@ -388,7 +404,7 @@ public final class NodeState {
         if (!at.attempt.equals(lockRequest.attempt())) {
             return new Reply.Gone();
         }
-        boolean dirty = at.dirty && !clearVanished(lockRequest.lock(), lockRequest.token(), now);
+        boolean needsLockDelay = at.needsLockDelay && !clearVanished(lockRequest.lock(), lockRequest.token(), now);
         store(
                 lockRequest,
                 at.token,
@@ -396,7 +412,7 @@ public final class NodeState {
                 LockRecord.BLOCKED_AFTER_RELEASE_ATTEMPT_ID,
                 lockRequest.until(),
                 lockRequest.millis(),
-                dirty,
+                needsLockDelay,
                 lockRequest.millis(),
                 now);
         return new Reply.Done();
@@ -435,7 +451,16 @@ public final class NodeState {
         if (step.equals("lift")) {
             if (isBarred) {
                 String[] was = (at.owner.equals("-") ? "-,0,0" : at.owner).split(",", -1);
-                store(on, at.token, "-", was[0], Long.parseLong(was[1]), Long.parseLong(was[2]), at.dirty, 0, now);
+                store(
+                        on,
+                        at.token,
+                        "-",
+                        was[0],
+                        Long.parseLong(was[1]),
+                        Long.parseLong(was[2]),
+                        at.needsLockDelay,
+                        0,
+                        now);
             }
         } else if (isBarred ? at.owner.equals(step) : isFree(at) || !mayVanish(at)) {
             if (isBarred) {
@@ -448,11 +473,11 @@ public final class NodeState {
                     LockRecord.BLOCKED_AFTER_RELEASE_ATTEMPT_ID,
                     PAUSE_MARKER_OPERATION,
                     PAUSE_MARKER_LEASE_MILLIS,
-                    at.dirty || isBarred,
+                    at.needsLockDelay || isBarred,
                     0,
                     now);
         } else if (at.attempt.equals(step)) {
-            String displaced = at.attempt + ',' + at.operation + ',' + at.leaseMillis;
+            String displaced = at.attempt + ',' + at.sequenceNumber + ',' + at.leaseMillis;
             store(
                     on,
                     at.token,
@@ -460,13 +485,13 @@ public final class NodeState {
                     LockRecord.BLOCKED_AFTER_RELEASE_ATTEMPT_ID,
                     PAUSE_MARKER_OPERATION,
                     PAUSE_MARKER_LEASE_MILLIS,
-                    at.dirty,
+                    at.needsLockDelay,
                     0,
                     now);
         }
     }
 
-    private Reply enlist(Request.Enlist lockRequest, long now) {
+    private Reply register(Request.Register lockRequest, long now) {
         Waiters queue = queues.get(lockRequest.lock());
         Map<String, Long> roster = queue != null
                 ? queue.expiryByWaiter
@@ -501,7 +526,7 @@ public final class NodeState {
             rank = queue.expiryByWaiter.headMap(lockRequest.waiter()).size();
         }
         Entry at = entry(lockRequest.lock(), now);
-        return new Reply.Observed(new LockRecord(at.attempt, at.operation, at.leaseMillis), at.token, rank);
+        return new Reply.Observed(new LockRecord(at.attempt, at.sequenceNumber, at.leaseMillis), at.token, rank);
     }
 
     private String newestPlace(String lock, String name, long now) {
@@ -533,15 +558,18 @@ public final class NodeState {
             long number,
             String owner,
             String attempt,
-            long operation,
+            long sequenceNumber,
             long lease,
-            boolean dirty,
+            boolean needsLockDelay,
             long keep,
             long now) {
         long stays = attempt.equals(LockRecord.BLOCKED_AFTER_RELEASE_ATTEMPT_ID) ? keep : rules.keepMillis(keep);
         long expiresAt = keep == 0 ? Long.MAX_VALUE : now + stays;
-        entries.put(lockRequest.lock(), new Entry(number, owner, attempt, operation, lease, dirty, now, expiresAt));
-        publisher.accept(lockRequest.lock(), new Reply.Observed(new LockRecord(attempt, operation, lease), number, 0));
+        entries.put(
+                lockRequest.lock(),
+                new Entry(number, owner, attempt, sequenceNumber, lease, needsLockDelay, now, expiresAt));
+        publisher.accept(
+                lockRequest.lock(), new Reply.Observed(new LockRecord(attempt, sequenceNumber, lease), number, 0));
     }
 
     private Reply status(Request.Status lockRequest) {
@@ -551,7 +579,7 @@ public final class NodeState {
         if (nonce == null) {
             nonce = lockRequest.nonce();
         }
-        return new Reply.Forgotten(runId, nonce, generation(), greatestToken, marker != null && marker.durable);
+        return new Reply.PossibleDataLoss(runId, nonce, generation(), greatestToken, marker != null && marker.durable);
     }
 
     private Reply readmit(Request.Readmit lockRequest) {
@@ -571,7 +599,7 @@ public final class NodeState {
         if (isAdmitted() || nonce == null || !rules.isObservedDataLoss(runId, nonce, lockRequest)) {
             return new Reply.NoVote("it changed meanwhile");
         }
-        long floor = Math.max(lockRequest.floor(), greatestToken);
+        long floor = Math.max(lockRequest.tokenFloor(), greatestToken);
         marker = new Marker(runId, lockRequest.nonce(), floor, lockRequest.durable());
         greatestToken = floor;
         nonce = null;

@@ -65,7 +65,7 @@ abstract sealed class SimApp permits SimContender, SimLeader {
     static final class SentAcquisition {
         final String attempt;
         /** Whether a node reported a vanished holder before the engine decided. */
-        boolean dirty;
+        boolean needsLockDelay;
         /** Whether any node reported a vanished holder, even if too late. */
         boolean mayBeDirty;
 
@@ -106,7 +106,7 @@ abstract sealed class SimApp permits SimContender, SimLeader {
         if (last != null && byAttempt.equals(last.attempt)) {
             // Once a quorum has granted the lock, the engine may have decided. Later replies then do not affect what
             // the application receives.
-            last.dirty |= isDirty && last.grants <= simulation.settings.nodes / 2;
+            last.needsLockDelay |= isDirty && last.grants <= simulation.settings.nodes / 2;
             last.mayBeDirty |= isDirty;
             last.grants++;
         }

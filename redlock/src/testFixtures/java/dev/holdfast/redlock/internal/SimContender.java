@@ -9,7 +9,7 @@ import dev.holdfast.redlock.internal.Statistics.Count;
 import dev.holdfast.redlock.internal.acquire.InternalContender;
 import dev.holdfast.redlock.internal.acquire.WaitMode;
 import dev.holdfast.redlock.internal.lease.InternalLease;
-import dev.holdfast.redlock.internal.protocol.Standing;
+import dev.holdfast.redlock.internal.protocol.CandidatePriority;
 import java.time.Duration;
 import java.util.Objects;
 import java.util.Optional;
@@ -120,10 +120,10 @@ final class SimContender extends SimApp {
         InternalContender contender = host.engine().contend(lock, patience, next);
         next.contender = contender;
         if (simulation.settings.usesPriorities && !simulation.faultsEnded) {
-            contender.stand(random.oneOf(Standing.values()));
+            contender.setPriority(random.oneOf(CandidatePriority.values()));
             host.after(
                     random.below(4 * simulation.settings.lease),
-                    () -> contender.stand(random.oneOf(Standing.values())));
+                    () -> contender.setPriority(random.oneOf(CandidatePriority.values())));
         }
         contender.start();
         if (!simulation.faultsEnded && random.percent(10)) {

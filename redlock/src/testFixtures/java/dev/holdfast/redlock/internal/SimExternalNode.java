@@ -57,23 +57,23 @@ final class SimExternalNode implements ExternalNode {
     }
 
     @Override
-    public void look(Look look, Consumer<Sight> onSight) {
-        if (look.afresh()) {
+    public void probe(Probe probe, Consumer<ProbeResult> onResult) {
+        if (probe.afresh()) {
             probeConnection = new SimLockNode(simulation, host, address.get());
         }
         probeConnection.send(
-                new Request.Status(look.nonce()),
+                new Request.Status(probe.nonce()),
                 (server, _) -> {
-                    Sight sight = sight(server, look);
-                    simulation.log("node", nodeIndex, "look of host" + host.index, sight);
-                    return new Response(sight.status(), () -> {
+                    ProbeResult probeResult = probeResult(server, probe);
+                    simulation.log("node", nodeIndex, "look of host" + host.index, probeResult);
+                    return new Response(probeResult.status(), () -> {
                         if (locks.server() != server) {
                             locks.reconnect();
                         }
-                        onSight.accept(sight);
+                        onResult.accept(probeResult);
                     });
                 },
-                failure -> onSight.accept(Sight.without(failure)));
+                failure -> onResult.accept(ProbeResult.without(failure)));
         probeConnection.flush();
     }
 
@@ -82,16 +82,16 @@ final class SimExternalNode implements ExternalNode {
     }
 
     /** The script refuses another place before it writes. The client finds the other differences in the answer. */
-    private Sight sight(SimNode server, Look look) {
+    private ProbeResult probeResult(SimNode server, Probe probe) {
         ExternalState state = server.state.external;
         if (state.hasOtherPlace(nodeIndex)) {
-            return Sight.refused(server.state.runId, OTHER_SET_REPLY);
+            return ProbeResult.refused(server.state.runId, OTHER_SET_REPLY);
         }
-        Sight sight = state.probe(look, server.clockMillis());
-        if (sight.members().places().size() != nodeCount) {
-            return Sight.without(OTHER_NODE_COUNT_REPLY);
+        ProbeResult probeResult = state.probe(probe, server.clockMillis());
+        if (probeResult.members().places().size() != nodeCount) {
+            return ProbeResult.without(OTHER_NODE_COUNT_REPLY);
         }
-        return isOfAnotherSet(state) ? Sight.refused(sight.run(), OTHER_SET_REPLY) : sight;
+        return isOfAnotherSet(state) ? ProbeResult.refused(probeResult.run(), OTHER_SET_REPLY) : probeResult;
     }
 
     @Override

@@ -17,7 +17,7 @@ import dev.holdfast.redlock.internal.Statistics.Count;
 import dev.holdfast.redlock.internal.election.InternalElection;
 import dev.holdfast.redlock.internal.election.VirtualElection;
 import dev.holdfast.redlock.internal.lease.InternalLease;
-import dev.holdfast.redlock.internal.protocol.Standing;
+import dev.holdfast.redlock.internal.protocol.CandidatePriority;
 import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
@@ -97,7 +97,7 @@ final class SimLeader extends SimApp {
         run(() -> {
             List.of(Condition.values()).forEach(condition -> election().allow(condition, true));
             election().suspend(false);
-            election().stand(Standing.WORKS);
+            election().setPriority(CandidatePriority.WORKS);
         });
     }
 
@@ -271,8 +271,12 @@ final class SimLeader extends SimApp {
                 host.after(upToLeases(2), () -> election().suspend(false));
             }
             case 2 -> {
-                election().stand(simulation.settings.usesPriorities ? random.oneOf(Standing.values()) : Standing.WORKS);
-                election().giveWay();
+                election()
+                        .setPriority(
+                                simulation.settings.usesPriorities
+                                        ? random.oneOf(CandidatePriority.values())
+                                        : CandidatePriority.WORKS);
+                election().yieldToHigherPriority();
             }
             default -> election().change(lock);
         }

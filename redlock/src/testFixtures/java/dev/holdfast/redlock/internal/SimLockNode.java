@@ -264,7 +264,7 @@ final class SimLockNode implements LockNode {
                     .contenderContext()
                     .engine
                     .run(() -> host.app(acquire.lock())
-                            .onGranted(Settings.entry(acquire.lock()), acquire.attempt(), granted.dirty()));
+                            .onGranted(Settings.entry(acquire.lock()), acquire.attempt(), granted.needsLockDelay()));
         }
         host.onResponse(call.request);
         response.delivery.run();

@@ -209,7 +209,7 @@ final class SimNode {
             var durable = new Request.Admit(
                     lockRequest.run(),
                     lockRequest.nonce(),
-                    lockRequest.floor(),
+                    lockRequest.tokenFloor(),
                     lockRequest.longestLeaseMillis(),
                     true);
             return new Change.Admit(durable, expected, inherited);
@@ -283,7 +283,7 @@ final class SimNode {
     private void checkChange(
             Request.OnLock lockRequest, NodeState.Entry before, NodeState.Entry after, LockState seen) {
         require(quarantineIsOver(), I11, "a grant within the longest lease of a loss of memory");
-        if (before.dirty() && !after.dirty()) {
+        if (before.needsLockDelay() && !after.needsLockDelay()) {
             require(
                     lockRequest instanceof Request.Keep
                             || (lockRequest instanceof Request.Release release

@@ -25,7 +25,7 @@ final class TargetedSchedules {
     private static final String X = "x@1";
     private static final String Y = "y@2";
     private static final String Z = "z@3";
-    private static final Request.Witness NOTHING = Request.Witness.NO_EXPIRY_EVIDENCE;
+    private static final Request.ExpiryEvidence NOTHING = Request.ExpiryEvidence.NO_EXPIRY_EVIDENCE;
 
     private final SafetyRules rules;
     private final NodeState[] nodes = new NodeState[3];
@@ -95,17 +95,18 @@ final class TargetedSchedules {
         return nodes[slot].apply(request, now);
     }
 
-    private long acquire(int slot, String attempt, long hint) {
-        return acquire(slot, attempt, NOTHING, hint);
+    private long acquire(int slot, String attempt, long proposedToken) {
+        return acquire(slot, attempt, NOTHING, proposedToken);
     }
 
-    private long acquire(int slot, String attempt, Request.Witness witness, long hint) {
-        Reply reply = sendRequest(slot, new Request.Acquire("a", attempt, 1, LEASE, 10_000, witness, "", hint));
-        return reply instanceof Reply.Granted granted ? granted.number() : -1;
+    private long acquire(int slot, String attempt, Request.ExpiryEvidence witness, long proposedToken) {
+        Reply reply =
+                sendRequest(slot, new Request.Acquire("a", attempt, 1, LEASE, 10_000, witness, "", proposedToken));
+        return reply instanceof Reply.Granted granted ? granted.token() : -1;
     }
 
-    private void renew(int slot, String attempt, long operation, long token) {
-        sendRequest(slot, new Request.Renew("a", attempt, operation, LEASE, 10_000, NOTHING, token));
+    private void renew(int slot, String attempt, long sequenceNumber, long token) {
+        sendRequest(slot, new Request.Renew("a", attempt, sequenceNumber, LEASE, 10_000, NOTHING, token));
     }
 
     private boolean commit(int slot, String attempt, long token) {
@@ -122,7 +123,7 @@ final class TargetedSchedules {
     }
 
     private void admit(int slot, long floor) {
-        if (sendRequest(slot, new Request.Status("unused")) instanceof Reply.Forgotten loss) {
+        if (sendRequest(slot, new Request.Status("unused")) instanceof Reply.PossibleDataLoss loss) {
             sendRequest(slot, new Request.Admit(loss.run(), loss.nonce(), floor, LEASE, false));
         }
     }
@@ -139,9 +140,9 @@ final class TargetedSchedules {
      * Lets Y acquire the lock on two nodes. Y has seen no earlier number. Returns a violation unless its token is above
      * 5.
      */
-    private @Nullable String tokenOfY(int one, int other, long hint) {
-        long a = acquire(one, Y, hint);
-        long b = acquire(other, Y, hint);
+    private @Nullable String tokenOfY(int one, int other, long proposedToken) {
+        long a = acquire(one, Y, proposedToken);
+        long b = acquire(other, Y, proposedToken);
         return a > 0 && b > 0 && Math.max(a, b) <= 5
                 ? I4.describeViolation("token " + Math.max(a, b) + " after 5")
                 : null;
@@ -240,7 +241,7 @@ final class TargetedSchedules {
         now += LEASE;
         renew(0, X, 9, 5);
         renew(0, X, 2, 5);
-        return acquire(0, Y, new Request.Witness(X, 2, LEASE + LEASE / 2), 6) > 0
+        return acquire(0, Y, new Request.ExpiryEvidence(X, 2, LEASE + LEASE / 2), 6) > 0
                 ? I7.describeViolation("a live record was taken over")
                 : null;
     }
@@ -248,11 +249,11 @@ final class TargetedSchedules {
     private @Nullable String expiredRecordIsWrittenAgain() {
         acquire(0, X, 5);
         renew(0, X, 2, 5);
-        long seen = nodes[0].entry("a", now).operation(); // By Y, which then receives nothing.
+        long seen = nodes[0].entry("a", now).sequenceNumber(); // By Y, which then receives nothing.
         now += 1_000_000_000; // X does not reach the node, so its entry expires.
         renew(0, X, 30, 5);
         renew(0, X, 31, 5);
-        return acquire(0, Y, new Request.Witness(X, seen, 1_000_000_000), 6) > 0
+        return acquire(0, Y, new Request.ExpiryEvidence(X, seen, 1_000_000_000), 6) > 0
                 ? I7.describeViolation("a live record was taken over")
                 : null;
     }
@@ -266,7 +267,9 @@ final class TargetedSchedules {
         sendRequest(0, new Request.Release("a", Y, 9, 10_000, Departure.VANISHED, "", 0, 6));
         renew(0, X, 2, 5);
         sendRequest(0, inOrder);
-        return nodes[0].entry("a", now).dirty() ? null : Invariant.I12.describeViolation("lockDelay was skipped");
+        return nodes[0].entry("a", now).needsLockDelay()
+                ? null
+                : Invariant.I12.describeViolation("lockDelay was skipped");
     }
 
     /** The renewal of another lock lifts the largest number above the one that a client remembers. */
@@ -287,7 +290,7 @@ final class TargetedSchedules {
         var remembered = new SafetyRules.LastSeenDataGeneration("first", nodes[0].greatestToken());
         nodes[0].restore(snapshot);
         nodes[0].restart("2");
-        if (sendRequest(0, new Request.Status("n")) instanceof Reply.Forgotten loss
+        if (sendRequest(0, new Request.Status("n")) instanceof Reply.PossibleDataLoss loss
                 && rules.maySkipQuarantine(remembered, loss)) {
             sendRequest(0, new Request.Readmit(remembered.generation(), remembered.greatestToken()));
         }

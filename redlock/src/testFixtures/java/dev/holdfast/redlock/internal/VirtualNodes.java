@@ -182,7 +182,7 @@ public final class VirtualNodes {
         schedule(down.toNanos(), () -> server.onConnection.forEach(Runnable::run));
     }
 
-    /** Bars the slots of one lock on all nodes, by the steps of {@code LockBar}. A new object only waits again. */
+    /** Bars the slots of one lock on all nodes, by the steps of {@code PauseMarker}. A new object only waits again. */
     public final class Pauser {
         private final List<String> slots;
         private final Map<String, Long> displacedAt = new HashMap<>();
@@ -308,7 +308,7 @@ public final class VirtualNodes {
                 return state.applyAlsoInQuarantine(request, millis);
             }
             return switch (request) {
-                case Request.Acquire _, Request.Withdraw _, Request.Enlist _ -> new Reply.NoVote("full");
+                case Request.Acquire _, Request.Withdraw _, Request.Register _ -> new Reply.NoVote("full");
                 case Request.Renew renew
                 when !state.entry(renew.lock(), millis).attempt().equals(renew.attempt()) -> new Reply.NoVote("full");
                 case Request.Observe observe -> state.apply(new Request.Observe(observe.lock(), "", 0), millis);
@@ -382,9 +382,9 @@ public final class VirtualNodes {
                 delayedRequests.add(() -> server.apply(request));
             } else if (!server.isReachable
                     || !process.isConnected()
-                    || (request instanceof Request.Enlist && !process.reachesRosters())) {
+                    || (request instanceof Request.Register && !process.reachesRosters())) {
                 timeOut(request, reply);
-            } else if (request instanceof Request.Enlist && drawRosterFault()) {
+            } else if (request instanceof Request.Register && drawRosterFault()) {
                 mistreat(request, reply);
             } else {
                 lastToServer = arrival(lastToServer);

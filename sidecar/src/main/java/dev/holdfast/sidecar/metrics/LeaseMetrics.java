@@ -214,7 +214,7 @@ final class LeaseMetrics {
                 case Reply.Granted _, Reply.Listed _, Reply.Done _ -> "granted";
                 case Reply.Held _ -> "held";
                 case Reply.Stale _, Reply.Overtaken _, Reply.Gone _ -> "outdated";
-                case Reply.NoVote _, Reply.Forgotten _ -> "no-vote";
+                case Reply.NoVote _, Reply.PossibleDataLoss _ -> "no-vote";
                 case Reply.Unreachable _ -> "unreachable";
                 case Reply.Observed _, Reply.Admitted _ -> "read";
             };

@@ -2,7 +2,7 @@ package dev.holdfast.sidecar.pod;
 
 import dev.holdfast.redlock.Environment;
 import dev.holdfast.redlock.Tick;
-import dev.holdfast.redlock.internal.protocol.Standing;
+import dev.holdfast.redlock.internal.protocol.CandidatePriority;
 import dev.holdfast.sidecar.kubernetes.ContainersPhase;
 import dev.holdfast.sidecar.kubernetes.OwnPod;
 import dev.holdfast.sidecar.kubernetes.PodView;
@@ -34,7 +34,7 @@ final class PodPriorityWatch implements PodWatch {
      * After this many checks without a request from the application, the pod's status is read to detect a crash. With
      * the default lease duration, that is about when the validity from the application's last poll runs out.
      */
-    private static final int CHECKS_WITHOUT_APP_REQUEST_BEFORE_READING_POD = 8;
+    private static final int IDLE_CHECKS_BEFORE_POD_READ = 8;
 
     private static final Duration INITIAL_POD_READ_DELAY = Duration.ofSeconds(2);
     private static final Duration MAX_POD_READ_DELAY_WHILE_HOLDING_LOCK = Duration.ofSeconds(4);
@@ -42,7 +42,7 @@ final class PodPriorityWatch implements PodWatch {
 
     private final Environment environment;
     private final OwnPod pod;
-    private final Consumer<Standing> onPriorityChanged;
+    private final Consumer<CandidatePriority> onPriorityChanged;
     private final Runnable yieldLocksToHigherPriorityPods;
 
     /**
@@ -53,7 +53,7 @@ final class PodPriorityWatch implements PodWatch {
 
     private volatile boolean hasAppSentRequestSinceLastCheck;
 
-    private Standing priority = Standing.STARTING;
+    private CandidatePriority priority = CandidatePriority.STARTING;
     private ContainersPhase containersPhase = ContainersPhase.WAITING;
     private boolean isPodTerminating;
 
@@ -66,7 +66,7 @@ final class PodPriorityWatch implements PodWatch {
     private @Nullable Tick timeOfFirstAppRequestSinceStartOrFailure;
     private int heldLockCount;
     private int appCheckCountSinceLockAcquired;
-    private int checkCountSinceLastAppRequest = CHECKS_WITHOUT_APP_REQUEST_BEFORE_READING_POD;
+    private int checkCountSinceLastAppRequest = IDLE_CHECKS_BEFORE_POD_READ;
     private Duration podReadDelay = INITIAL_POD_READ_DELAY;
     private Environment.Timer podReadTimer = () -> {};
     private Environment.Timer applicationCheckTimer = () -> {};
@@ -79,7 +79,7 @@ final class PodPriorityWatch implements PodWatch {
     PodPriorityWatch(
             Environment environment,
             OwnPod pod,
-            Consumer<Standing> onPriorityChanged,
+            Consumer<CandidatePriority> onPriorityChanged,
             Runnable yieldLocksToHigherPriorityPods) {
         this.environment = environment;
         this.pod = pod;
@@ -145,11 +145,11 @@ final class PodPriorityWatch implements PodWatch {
     }
 
     private void updatePriority() {
-        Standing updated = isPodTerminating
-                ? Standing.LEAVING
+        CandidatePriority updated = isPodTerminating
+                ? CandidatePriority.LEAVING
                 : containersPhase == ContainersPhase.FAILING
-                        ? Standing.FAILING
-                        : isApplicationKnownHealthy ? Standing.WORKS : Standing.STARTING;
+                        ? CandidatePriority.FAILING
+                        : isApplicationKnownHealthy ? CandidatePriority.WORKS : CandidatePriority.STARTING;
         if (updated != priority) {
             priority = updated;
             log.atInfo()
@@ -190,7 +190,7 @@ final class PodPriorityWatch implements PodWatch {
         appCheckCountSinceLockAcquired++;
         checkCountSinceLastAppRequest = hasAppSentRequestSinceLastCheck ? 0 : checkCountSinceLastAppRequest + 1;
         hasAppSentRequestSinceLastCheck = false;
-        if (checkCountSinceLastAppRequest == CHECKS_WITHOUT_APP_REQUEST_BEFORE_READING_POD) {
+        if (checkCountSinceLastAppRequest == IDLE_CHECKS_BEFORE_POD_READ) {
             environment.after(0, pod::read); // The application may have crashed.
         }
         yieldLocksIfPodIsFailingOrSlowToStart();
@@ -210,7 +210,8 @@ final class PodPriorityWatch implements PodWatch {
                                 .compareTo(ContainersPhase.MIN_UPTIME_TO_COUNT_AS_STABLE)
                         >= 0;
         if (heldLockCount > 0
-                && (priority == Standing.FAILING || (priority == Standing.STARTING && isGracePeriodOver))) {
+                && (priority == CandidatePriority.FAILING
+                        || (priority == CandidatePriority.STARTING && isGracePeriodOver))) {
             yieldLocksToHigherPriorityPods.run();
         }
     }

@@ -29,7 +29,7 @@ public final class PodTerminationWatch {
     private static final Logger log = LoggerFactory.getLogger("kubernetes");
 
     /** How long the application may still run after the grace period has ended, or after the sidecar's SIGTERM. */
-    private static final Duration MAX_KILL_DELAY_AFTER_GRACE_PERIOD_OR_SIGTERM = Duration.ofMillis(500);
+    private static final Duration MAX_KILL_DELAY = Duration.ofMillis(500);
 
     /** How long the application may still run after the sidecar's SIGTERM if the pod was force-deleted. */
     private static final Duration MAX_KILL_DELAY_AFTER_FORCE_DELETE = Duration.ofSeconds(1);
@@ -142,11 +142,8 @@ public final class PodTerminationWatch {
         isSidecarBeingReplaced = terminationState instanceof TerminationState.NotTerminating && hasSidecarImageChanged;
         Duration timeFromPreStopToKill = switch (terminationState) {
             case TerminationState.Terminating(var grace, var mayOverrun) ->
-                grace.plus(
-                        mayOverrun
-                                ? EXTRA_LOCK_VALIDITY_IF_PRE_STOP_MAY_OVERRUN
-                                : MAX_KILL_DELAY_AFTER_GRACE_PERIOD_OR_SIGTERM);
-            case TerminationState.ForceDeleted _ -> MIN_GRACE_PERIOD.plus(MAX_KILL_DELAY_AFTER_GRACE_PERIOD_OR_SIGTERM);
+                grace.plus(mayOverrun ? EXTRA_LOCK_VALIDITY_IF_PRE_STOP_MAY_OVERRUN : MAX_KILL_DELAY);
+            case TerminationState.ForceDeleted _ -> MIN_GRACE_PERIOD.plus(MAX_KILL_DELAY);
             case TerminationState.NotTerminating _, TerminationState.EvictionPending _ -> null;
         };
         if (unverifiedPreStopAt != null && timeFromPreStopToKill != null) {
@@ -216,10 +213,8 @@ public final class PodTerminationWatch {
         return switch (terminationState()) {
             case TerminationState.NotTerminating _ -> Duration.ZERO;
             case TerminationState.Terminating(var _, var mayOverrun) ->
-                mayOverrun && worksWithoutPolling
-                        ? MAX_KILL_DELAY_AFTER_PRE_STOP_OVERRUN
-                        : MAX_KILL_DELAY_AFTER_GRACE_PERIOD_OR_SIGTERM;
-            case TerminationState.EvictionPending _ -> MAX_KILL_DELAY_AFTER_GRACE_PERIOD_OR_SIGTERM;
+                mayOverrun && worksWithoutPolling ? MAX_KILL_DELAY_AFTER_PRE_STOP_OVERRUN : MAX_KILL_DELAY;
+            case TerminationState.EvictionPending _ -> MAX_KILL_DELAY;
             case TerminationState.ForceDeleted _ -> MAX_KILL_DELAY_AFTER_FORCE_DELETE;
         };
     }
@@ -252,6 +247,6 @@ public final class PodTerminationWatch {
      * </ul>
      */
     public Duration servingTimeAfterSigterm() {
-        return maxRuntimeAfterSigterm(true).minus(MAX_KILL_DELAY_AFTER_GRACE_PERIOD_OR_SIGTERM);
+        return maxRuntimeAfterSigterm(true).minus(MAX_KILL_DELAY);
     }
 }

@@ -3,7 +3,7 @@ package dev.holdfast.sidecar.pod;
 import dev.holdfast.redlock.Environment;
 import dev.holdfast.redlock.election.ElectionEvent;
 import dev.holdfast.redlock.internal.election.InternalElection;
-import dev.holdfast.redlock.internal.protocol.Standing;
+import dev.holdfast.redlock.internal.protocol.CandidatePriority;
 import dev.holdfast.sidecar.kubernetes.OwnPod;
 import dev.holdfast.sidecar.workers.WorkerCoordinator;
 import java.nio.file.Path;
@@ -22,13 +22,13 @@ record StartAlways() implements StartPolicy {
             Environment environment,
             OwnPod pod,
             List<InternalElection> leaders,
-            Consumer<Standing> onPriority,
+            Consumer<CandidatePriority> onPriority,
             Optional<Path> restartRequestMarkerFile) {
         if (leaders.isEmpty()) {
             return new PodWatch() {};
         }
-        PodPriorityWatch podPriorityWatch =
-                new PodPriorityWatch(environment, pod, onPriority, () -> leaders.forEach(InternalElection::giveWay));
+        PodPriorityWatch podPriorityWatch = new PodPriorityWatch(
+                environment, pod, onPriority, () -> leaders.forEach(InternalElection::yieldToHigherPriority));
         leaders.forEach(election -> election.observe(event -> {
             if (event instanceof ElectionEvent.Acquired || event instanceof ElectionEvent.Lost) {
                 podPriorityWatch.onLockHeldChanged(event instanceof ElectionEvent.Acquired);

@@ -4,7 +4,7 @@ import dev.holdfast.contract.SidecarVariables;
 import dev.holdfast.contract.Start;
 import dev.holdfast.redlock.Environment;
 import dev.holdfast.redlock.internal.election.InternalElection;
-import dev.holdfast.redlock.internal.protocol.Standing;
+import dev.holdfast.redlock.internal.protocol.CandidatePriority;
 import dev.holdfast.sidecar.kubernetes.OwnPod;
 import dev.holdfast.sidecar.workers.WorkerCoordinator;
 import java.nio.file.Path;
@@ -51,7 +51,7 @@ public sealed interface StartPolicy permits StartAlways, StartWhenHeld {
             Environment environment,
             OwnPod pod,
             List<InternalElection> leaders,
-            Consumer<Standing> onPriority,
+            Consumer<CandidatePriority> onPriority,
             Optional<Path> restartRequestMarkerFile);
 
     /** Sets the order in which the pod acquires its Leader locks, if it needs one. Call it before the elections start. */

@@ -5,7 +5,7 @@ import dev.holdfast.redlock.election.Election.Condition;
 import dev.holdfast.redlock.election.ElectionEvent;
 import dev.holdfast.redlock.election.Leadership;
 import dev.holdfast.redlock.internal.election.InternalElection;
-import dev.holdfast.redlock.internal.protocol.Standing;
+import dev.holdfast.redlock.internal.protocol.CandidatePriority;
 import dev.holdfast.sidecar.kubernetes.OwnPod;
 import dev.holdfast.sidecar.workers.WorkerCoordinator;
 import java.net.ConnectException;
@@ -34,7 +34,7 @@ record StartWhenHeld(boolean stopsContainersOnLockLoss, boolean wasApplicationSt
             Environment environment,
             OwnPod pod,
             List<InternalElection> leaders,
-            Consumer<Standing> onPriority,
+            Consumer<CandidatePriority> onPriority,
             Optional<Path> restartRequestMarkerFile) {
         return restartRequestMarkerFile
                 .<PodWatch>map(file -> new UnstartedHolderWatch(

@@ -4,7 +4,7 @@ import dev.holdfast.redlock.Environment;
 import dev.holdfast.redlock.Tick;
 import dev.holdfast.redlock.election.Leadership;
 import dev.holdfast.redlock.internal.election.InternalElection;
-import dev.holdfast.redlock.internal.protocol.Standing;
+import dev.holdfast.redlock.internal.protocol.CandidatePriority;
 import dev.holdfast.sidecar.kubernetes.ContainersPhase;
 import dev.holdfast.sidecar.kubernetes.OwnPod;
 import dev.holdfast.sidecar.kubernetes.PodView;
@@ -104,7 +104,8 @@ final class UnstartedHolderWatch implements PodWatch {
      *
      * @param onPriority sets the pod's priority for all of the locks
      */
-    record ElectionPodLocks(List<InternalElection> elections, Consumer<Standing> onPriority) implements PodLocks {
+    record ElectionPodLocks(List<InternalElection> elections, Consumer<CandidatePriority> onPriority)
+            implements PodLocks {
 
         @Override
         public boolean isAnyHeld() {
@@ -121,13 +122,13 @@ final class UnstartedHolderWatch implements PodWatch {
         @Override
         public CompletableFuture<Boolean> isNonFailingPodWaitingForAnyLock() {
             return elections.stream()
-                    .map(election -> election.isBetterWaiting(Standing.FAILING))
+                    .map(election -> election.isBetterWaiting(CandidatePriority.FAILING))
                     .reduce(CompletableFuture.completedFuture(false), (a, b) -> a.thenCombine(b, Boolean::logicalOr));
         }
 
         @Override
         public CompletableFuture<?> handOverAll() {
-            onPriority.accept(Standing.FAILING);
+            onPriority.accept(CandidatePriority.FAILING);
             return CompletableFuture.allOf(elections.stream()
                     .map(election -> election.handOver(Optional.empty()))
                     .toArray(CompletableFuture[]::new));

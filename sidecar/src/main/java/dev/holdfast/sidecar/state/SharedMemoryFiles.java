@@ -75,7 +75,7 @@ record SharedMemoryFiles(Path directory, String podUid) {
     static int leaseFileBytesFor(List<LockConfig> locks) {
         int keys = locks.stream().anyMatch(lock -> lock.mode() == LockMode.Mutex) ? KeyLeaseRegistry.MAX_KEYS : 0;
         int others = locks.stream()
-                .mapToInt(lock -> lock.mode() == LockMode.Shards ? LockFile.MOST_SHARDS : 1)
+                .mapToInt(lock -> lock.mode() == LockMode.Shards ? LockFile.MAX_SHARDS : 1)
                 .sum();
         return Math.min(LEASE_FILE_SPARE_BYTES + FILE_BYTES_RESERVED_PER_LEASE * (keys + others), MAX_LEASE_FILE_BYTES);
     }

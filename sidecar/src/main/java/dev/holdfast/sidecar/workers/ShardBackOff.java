@@ -34,16 +34,14 @@ final class ShardBackOff {
      * shards. It applies even if those pods decline shards too. One of them, which failed earlier, then has time to
      * poll and accept shards again, so that the pods take turns trying.
      */
-    private static final long MIN_TIME_TO_DECLINE_SHARDS_AFTER_REPEATED_FAILURE_NANOS =
-            Duration.ofSeconds(5).toNanos();
+    private static final long MIN_DECLINE_NANOS = Duration.ofSeconds(5).toNanos();
 
     /**
      * How long another pod must already have been sharing the shards when this pod failed, for that pod to count as
      * evidence against a general outage. If such a pod is healthy, the failure is local to this pod. A newer pod proves
      * nothing, because it may have joined too late to be hit by an outage that affects all pods.
      */
-    private static final long MIN_AGE_OF_HEALTHY_PEER_TO_RULE_OUT_OUTAGE_NANOS =
-            Duration.ofSeconds(10).toNanos();
+    private static final long MIN_PEER_AGE_NANOS = Duration.ofSeconds(10).toNanos();
 
     /** The longest backoff of the client libraries for a shard that keeps failing. */
     private static final long MAX_CLIENT_BACKOFF_NANOS = Duration.ofSeconds(30).toNanos();
@@ -70,13 +68,13 @@ final class ShardBackOff {
 
         /**
          * When the client would retry the shard. Its backoff starts at one second and doubles with each repeat. The
-         * result is at least {@link #MIN_TIME_TO_DECLINE_SHARDS_AFTER_REPEATED_FAILURE_NANOS} after the failure.
+         * result is at least {@link #MIN_DECLINE_NANOS} after the failure.
          */
         long clientRetryAtNanos() {
             return failedAtNanos
                     + Math.clamp(
                             Duration.ofSeconds(1L << Math.min(repeatCount, 5)).toNanos(),
-                            MIN_TIME_TO_DECLINE_SHARDS_AFTER_REPEATED_FAILURE_NANOS,
+                            MIN_DECLINE_NANOS,
                             MAX_CLIENT_BACKOFF_NANOS);
         }
     }
@@ -180,12 +178,10 @@ final class ShardBackOff {
         }
         long lastFailure = reportAsFailingUntilNanos - MIN_BACKOFF_NANOS;
         boolean isOutage = now < reportAsFailingUntilNanos
-                && !host.hasOtherHealthyPodInShardRoster(
-                        Duration.ofNanos(now - lastFailure + MIN_AGE_OF_HEALTHY_PEER_TO_RULE_OUT_OUTAGE_NANOS));
+                && !host.hasOtherHealthyPodInShardRoster(Duration.ofNanos(now - lastFailure + MIN_PEER_AGE_NANOS));
         return (isOutage && repeated.stream().allMatch(failure -> now >= failure.clientRetryAtNanos()))
-                || !host.hasOtherPodInShardRoster(repeated.stream()
-                        .allMatch(failure -> now - failure.failedAtNanos
-                                >= MIN_TIME_TO_DECLINE_SHARDS_AFTER_REPEATED_FAILURE_NANOS));
+                || !host.hasOtherPodInShardRoster(
+                        repeated.stream().allMatch(failure -> now - failure.failedAtNanos >= MIN_DECLINE_NANOS));
     }
 
     private Stream<Failure> recentFailures() {

@@ -79,8 +79,7 @@ public class WorkerCoordinator {
             Duration.ofSeconds(1).toNanos();
 
     /** A process that exits sooner than this after it got a term counts as crashed, even if its exit is graceful. */
-    private static final long MIN_TIME_IN_TERM_FOR_EXIT_NOT_TO_COUNT_AS_CRASH_NANOS =
-            Duration.ofSeconds(1).toNanos();
+    private static final long CRASH_WINDOW_NANOS = Duration.ofSeconds(1).toNanos();
 
     private final AssignmentPolicy policy;
     private final WorkerHost host;
@@ -180,7 +179,7 @@ public class WorkerCoordinator {
             if (!term.worker().isEmpty()) {
                 resumed.phase = Phase.ASSIGNED;
                 resumed.reservedForWorkerUntilNanos = deadlineAfter(term.remainingWorkerReservation());
-                resumed.assignedAtNanos = host.now() - MIN_TIME_IN_TERM_FOR_EXIT_NOT_TO_COUNT_AS_CRASH_NANOS;
+                resumed.assignedAtNanos = host.now() - CRASH_WINDOW_NANOS;
                 resumed.pollDueAtNanos = host.now();
                 workerHistory = saved == History.NONE ? History.LONG_RUNNING : saved;
             }
@@ -325,7 +324,7 @@ public class WorkerCoordinator {
     Duration grantValidity(TermAssignment assignment, PollRequest pollRequest) {
         boolean isStopping = assignment.originalHandOverDeadlineNanos != NEVER
                 && isFencingTokenListedInPoll(assignment, pollRequest);
-        Duration validFor = isStopping ? assignment.term.prolong() : assignment.term.promise();
+        Duration validFor = isStopping ? assignment.term.extendValidity() : assignment.term.promise();
         if (validFor.isPositive()) {
             assignment.assignedAtNanos =
                     assignment.belongsTo(pollRequest.workerId()) ? assignment.assignedAtNanos : host.now();
@@ -550,8 +549,7 @@ public class WorkerCoordinator {
                 && assignment.phase != Phase.ENDED
                 && !assignment.term.isHandingOver()
                 && (cause != DisconnectCause.BY_GRACEFUL_EXIT
-                        || host.now() - assignment.assignedAtNanos
-                                < MIN_TIME_IN_TERM_FOR_EXIT_NOT_TO_COUNT_AS_CRASH_NANOS);
+                        || host.now() - assignment.assignedAtNanos < CRASH_WINDOW_NANOS);
     }
 
     private List<TermAssignment> assignmentsOf(String id) {

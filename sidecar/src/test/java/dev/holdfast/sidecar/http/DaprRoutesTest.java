@@ -121,7 +121,7 @@ class DaprRoutesTest extends TwoPods {
                 KeyLeaseRegistry keyLeaseRegistry =
                         new KeyLeaseRegistry(new SystemEnvironment(), Clock.systemUTC(), (_, _) -> {})) {
             Mutex orders =
-                    new Mutex(redlock, Lock.named("orders", ApiFixture.LEASE), keyLeaseRegistry, LeaseTiming.LONGEST);
+                    new Mutex(redlock, Lock.named("orders", ApiFixture.LEASE), keyLeaseRegistry, LeaseTiming.MAX_LEASE);
             new ApiServer(
                             pods.vertx,
                             "pod-c",

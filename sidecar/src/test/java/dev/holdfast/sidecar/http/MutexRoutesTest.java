@@ -111,7 +111,7 @@ class MutexRoutesTest extends TwoPods {
             KeyLeaseRegistry keyLeaseRegistry = new KeyLeaseRegistry(freezing, Clock.systemUTC(), (_, _) -> {});
             held.set(keyLeaseRegistry);
             Mutex orders =
-                    new Mutex(redlock, Lock.named("orders", ApiFixture.LEASE), keyLeaseRegistry, LeaseTiming.LONGEST);
+                    new Mutex(redlock, Lock.named("orders", ApiFixture.LEASE), keyLeaseRegistry, LeaseTiming.MAX_LEASE);
             int port = FreePorts.pair();
             new ApiServer(
                             pods.vertx,

@@ -98,7 +98,7 @@ class SeveralHoldersTest {
     @Test
     void keyInARemovedSlotIsReleased() throws Exception {
         Lock two = Lock.named("shared", ApiFixture.LEASE).withHolders(2);
-        Mutex mutex = new Mutex(pods.cluster.client("pod-c"), two, pods.keyLeaseRegistry, LeaseTiming.LONGEST);
+        Mutex mutex = new Mutex(pods.cluster.client("pod-c"), two, pods.keyLeaseRegistry, LeaseTiming.MAX_LEASE);
         pods.acquireKey(pods.portOfA, "shared", "crane", "{\"autoRenew\":true}");
         pods.acquireKey(pods.portOfA, "shared", "crane", "{\"autoRenew\":true}");
         Map<Integer, KeyLease> bySlot = pods.keyLeaseRegistry.heldLeases().stream()

@@ -9,7 +9,7 @@ import dev.holdfast.kit.FreePorts;
 import dev.holdfast.redlock.Lock;
 import dev.holdfast.redlock.election.Leadership;
 import dev.holdfast.redlock.internal.election.InternalElection;
-import dev.holdfast.redlock.internal.protocol.Standing;
+import dev.holdfast.redlock.internal.protocol.CandidatePriority;
 import dev.holdfast.redlock.internal.shards.Shards;
 import dev.holdfast.sidecar.http.locks.WorkerSettings;
 import dev.holdfast.sidecar.workers.WorkerCoordinator;
@@ -81,7 +81,7 @@ class WorkerRoutesTest {
         private void onReport(String lock, WorkerReport report) {
             demand = report.demand();
             statuses.add(report.status());
-            election.stand(report.areAllWorkersGone() ? Standing.FAILING : Standing.WORKS);
+            election.setPriority(report.areAllWorkersGone() ? CandidatePriority.FAILING : CandidatePriority.WORKS);
         }
 
         HttpWorker worker(String id) {
@@ -127,10 +127,10 @@ class WorkerRoutesTest {
             assertThat(hasStandby.call()).isFalse();
             other.start();
 
-            for (Standing unable : List.of(Standing.IDLE, Standing.FAILING)) {
-                other.stand(Standing.DEGRADED);
+            for (CandidatePriority unable : List.of(CandidatePriority.IDLE, CandidatePriority.FAILING)) {
+                other.setPriority(CandidatePriority.DEGRADED);
                 await().until(hasStandby);
-                other.stand(unable);
+                other.setPriority(unable);
                 await().until(hasStandby, Boolean.FALSE::equals);
             }
         }
@@ -281,12 +281,12 @@ class WorkerRoutesTest {
                 InternalElection other = new InternalElection(pods.cluster.client("pod-d"), pod.election.settings())) {
             pod.lacksCpu = true;
             pod.worker("a").lead();
-            other.stand(Standing.DEGRADED);
+            other.setPriority(CandidatePriority.DEGRADED);
             other.start();
 
             await().until(() -> pod.statuses.contains(Status.WORKERS_GONE));
             await().during(Duration.ofSeconds(2)).until(() -> pod.election.leadership() instanceof Leadership.Leading);
-            other.stand(Standing.WORKS);
+            other.setPriority(CandidatePriority.WORKS);
 
             await().until(() -> other.leadership() instanceof Leadership.Leading);
         }
@@ -301,7 +301,7 @@ class WorkerRoutesTest {
                 InternalElection other = new InternalElection(pods.cluster.client("pod-d"), pod.election.settings())) {
             pod.lacksCpu = true;
             pod.worker("a").lead();
-            other.stand(Standing.DEGRADED);
+            other.setPriority(CandidatePriority.DEGRADED);
             other.start();
 
             await().atMost(Duration.ofSeconds(60)).until(() -> other.leadership() instanceof Leadership.Leading);

@@ -278,7 +278,7 @@ class PodConditionsTest {
         assertThat(PodCondition.of(election, Set.of(Flag.values())).message())
                 .contains("without a worker", "fencing token")
                 .doesNotContain("short of CPU")
-                .hasSizeLessThanOrEqualTo(ConditionMessage.LONGEST);
+                .hasSizeLessThanOrEqualTo(ConditionMessage.MAX_LENGTH);
     }
 
     @Test

@@ -108,7 +108,7 @@ class SidecarMetricsTest {
                     cluster.client("pod-a", metrics.createObserver("default", 3)),
                     lock,
                     keyLeaseRegistry,
-                    LeaseTiming.LONGEST);
+                    LeaseTiming.MAX_LEASE);
 
             acquired(mutex, "released", true).release(Optional.empty()).get(10, TimeUnit.SECONDS);
             acquired(mutex, "too-long", true);

@@ -39,7 +39,7 @@ class KeyLeaseRegistryTest {
                 InternalRedlock redlock = cluster.client(pod);
                 KeyLeaseRegistry keyLeaseRegistry =
                         new KeyLeaseRegistry(new SystemEnvironment(), Clock.systemUTC(), (_, _) -> {});
-                Mutex mutex = new Mutex(redlock, Lock.named("orders", LEASE), keyLeaseRegistry, LeaseTiming.LONGEST);
+                Mutex mutex = new Mutex(redlock, Lock.named("orders", LEASE), keyLeaseRegistry, LeaseTiming.MAX_LEASE);
                 List<CompletableFuture<Outcome>> asked = new ArrayList<>();
                 for (int key = 0; key < 200; key++) {
                     // Two requests share each key, so half of them wait.
@@ -65,7 +65,7 @@ class KeyLeaseRegistryTest {
                 InternalRedlock first = cluster.client("first");
                 InternalRedlock second = cluster.client("second")) {
             KeyLeaseRegistry keyLeaseRegistry = new KeyLeaseRegistry(new LateTimers(), Clock.systemUTC(), (_, _) -> {});
-            Outcome held = new Mutex(first, lock, keyLeaseRegistry, LeaseTiming.LONGEST)
+            Outcome held = new Mutex(first, lock, keyLeaseRegistry, LeaseTiming.MAX_LEASE)
                     .acquire(key, renewedByApplication, Caller.IDENTIFIED_BY_LEASE_ID_ONLY)
                     .get(10, TimeUnit.SECONDS);
             KeyLease lease = (KeyLease) ((Outcome.Acquired) held).lease();
@@ -80,7 +80,7 @@ class KeyLeaseRegistryTest {
                             second,
                             lock,
                             new KeyLeaseRegistry(new SystemEnvironment(), Clock.systemUTC(), (_, _) -> {}),
-                            LeaseTiming.LONGEST)
+                            LeaseTiming.MAX_LEASE)
                     .acquire(key, renewedByApplication, Caller.IDENTIFIED_BY_LEASE_ID_ONLY)
                     .get(10, TimeUnit.SECONDS);
             assertThat(Duration.ofNanos(System.nanoTime() - stopped)).isGreaterThanOrEqualTo(lock.lockDelay());
@@ -97,7 +97,7 @@ class KeyLeaseRegistryTest {
                 InternalRedlock second = cluster.client("second")) {
             KeyLeaseRegistry keyLeaseRegistry =
                     new KeyLeaseRegistry(new SystemEnvironment(), Clock.systemUTC(), (_, _) -> {});
-            Outcome held = new Mutex(first, lock, keyLeaseRegistry, LeaseTiming.LONGEST)
+            Outcome held = new Mutex(first, lock, keyLeaseRegistry, LeaseTiming.MAX_LEASE)
                     .acquire(key, TERMS, Caller.IDENTIFIED_BY_LEASE_ID_ONLY)
                     .get(10, TimeUnit.SECONDS);
             assertThat(((Outcome.Acquired) held).lease().grantValidity()).isGreaterThan(lock.lockDelay());
@@ -110,7 +110,7 @@ class KeyLeaseRegistryTest {
                             second,
                             lock,
                             new KeyLeaseRegistry(new SystemEnvironment(), Clock.systemUTC(), (_, _) -> {}),
-                            LeaseTiming.LONGEST)
+                            LeaseTiming.MAX_LEASE)
                     .acquire(key, TERMS, Caller.IDENTIFIED_BY_LEASE_ID_ONLY)
                     .get(10, TimeUnit.SECONDS);
             assertThat(next).isInstanceOf(Outcome.Acquired.class);
@@ -130,7 +130,7 @@ class KeyLeaseRegistryTest {
                             first,
                             lock,
                             new KeyLeaseRegistry(new SystemEnvironment(), Clock.systemUTC(), (_, _) -> {}),
-                            LeaseTiming.LONGEST)
+                            LeaseTiming.MAX_LEASE)
                     .acquire(
                             key,
                             new AcquireOptions(Duration.ofSeconds(3), Duration.ZERO, false),
@@ -145,7 +145,7 @@ class KeyLeaseRegistryTest {
                             second,
                             lock,
                             new KeyLeaseRegistry(new SystemEnvironment(), Clock.systemUTC(), (_, _) -> {}),
-                            LeaseTiming.LONGEST)
+                            LeaseTiming.MAX_LEASE)
                     .acquire(
                             key,
                             new AcquireOptions(LEASE, Duration.ofSeconds(10), true),

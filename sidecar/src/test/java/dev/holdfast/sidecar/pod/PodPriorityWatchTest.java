@@ -4,7 +4,7 @@ import static java.time.Duration.ofMinutes;
 import static java.time.Duration.ofSeconds;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.holdfast.redlock.internal.protocol.Standing;
+import dev.holdfast.redlock.internal.protocol.CandidatePriority;
 import dev.holdfast.sidecar.FakeTime;
 import dev.holdfast.sidecar.kubernetes.ContainersPhase;
 import dev.holdfast.sidecar.kubernetes.PodView.TerminationState;
@@ -17,7 +17,7 @@ class PodPriorityWatchTest {
 
     private final FakeTime time = new FakeTime();
     private final FakePod pod = new FakePod(time);
-    private final List<Standing> standings = new ArrayList<>();
+    private final List<CandidatePriority> standings = new ArrayList<>();
     private int offers;
     private final PodPriorityWatch podPriorityWatch = new PodPriorityWatch(time, pod, standings::add, () -> offers++);
 
@@ -39,7 +39,7 @@ class PodPriorityWatchTest {
 
         podPriorityWatch.onApplicationActivity();
 
-        assertThat(standings).containsExactly(Standing.STARTING, Standing.WORKS);
+        assertThat(standings).containsExactly(CandidatePriority.STARTING, CandidatePriority.WORKS);
     }
 
     @Test
@@ -47,11 +47,11 @@ class PodPriorityWatchTest {
         show(ContainersPhase.WAITING);
         pod.containersPhase = ContainersPhase.JUST_STARTED;
         time.advance(ofSeconds(10));
-        assertThat(standings).containsExactly(Standing.STARTING);
+        assertThat(standings).containsExactly(CandidatePriority.STARTING);
         pod.containersPhase = ContainersPhase.STEADY;
         time.advance(ofMinutes(10));
 
-        assertThat(standings).endsWith(Standing.WORKS);
+        assertThat(standings).endsWith(CandidatePriority.WORKS);
         assertThat(pod.reads).isEqualTo(3);
     }
 
@@ -63,7 +63,7 @@ class PodPriorityWatchTest {
         time.advance(ofMinutes(10));
 
         assertThat(pod.reads).isBetween(19, 20);
-        assertThat(standings).endsWith(Standing.FAILING);
+        assertThat(standings).endsWith(CandidatePriority.FAILING);
         assertThat(offers).isZero();
     }
 
@@ -73,10 +73,10 @@ class PodPriorityWatchTest {
         for (int crash = 0; crash < 5; crash++) {
             podPriorityWatch.onApplicationActivity();
             time.advance(ofSeconds(20));
-            assertThat(standings).endsWith(Standing.STARTING, Standing.FAILING);
+            assertThat(standings).endsWith(CandidatePriority.STARTING, CandidatePriority.FAILING);
         }
 
-        assertThat(standings).doesNotContain(Standing.WORKS);
+        assertThat(standings).doesNotContain(CandidatePriority.WORKS);
     }
 
     @Test
@@ -85,10 +85,10 @@ class PodPriorityWatchTest {
         pod.isResponsive = false;
 
         callFor(10);
-        assertThat(standings).endsWith(Standing.STARTING);
+        assertThat(standings).endsWith(CandidatePriority.STARTING);
         callFor(1);
 
-        assertThat(standings).endsWith(Standing.WORKS);
+        assertThat(standings).endsWith(CandidatePriority.WORKS);
     }
 
     @Test
@@ -141,7 +141,7 @@ class PodPriorityWatchTest {
         time.advance(ofSeconds(3));
         show(ContainersPhase.JUST_STARTED);
 
-        assertThat(standings).containsExactly(Standing.STARTING, Standing.WORKS);
+        assertThat(standings).containsExactly(CandidatePriority.STARTING, CandidatePriority.WORKS);
         assertThat(offers).isZero();
     }
 
@@ -166,7 +166,7 @@ class PodPriorityWatchTest {
         show(ContainersPhase.FAILING);
         callFor(30);
 
-        assertThat(standings).containsExactly(Standing.STARTING, Standing.LEAVING);
+        assertThat(standings).containsExactly(CandidatePriority.STARTING, CandidatePriority.LEAVING);
         assertThat(offers).isZero();
     }
 }

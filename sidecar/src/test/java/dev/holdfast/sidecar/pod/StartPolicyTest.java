@@ -11,7 +11,7 @@ import dev.holdfast.redlock.internal.VirtualProcess;
 import dev.holdfast.redlock.internal.election.ElectionFault;
 import dev.holdfast.redlock.internal.election.InternalElection;
 import dev.holdfast.redlock.internal.election.VirtualElection;
-import dev.holdfast.redlock.internal.protocol.Standing;
+import dev.holdfast.redlock.internal.protocol.CandidatePriority;
 import dev.holdfast.sidecar.FakeTime;
 import dev.holdfast.sidecar.kubernetes.ContainersPhase;
 import java.io.IOException;
@@ -77,12 +77,12 @@ class StartPolicyTest {
                 List.of(new VirtualElection(redlock, lock, process, ElectionFault.NONE).election);
         FakeTime time = new FakeTime();
         FakePod pod = new FakePod(time);
-        List<Standing> priorities = new ArrayList<>();
+        List<CandidatePriority> priorities = new ArrayList<>();
         StartPolicy.of(start, Map.of()).startPodWatch(time, pod, leaders, priorities::add, Optional.empty());
 
         pod.containersPhase = ContainersPhase.FAILING;
         pod.publishState();
 
-        assertThat(priorities.contains(Standing.FAILING)).isEqualTo(isLowered);
+        assertThat(priorities.contains(CandidatePriority.FAILING)).isEqualTo(isLowered);
     }
 }

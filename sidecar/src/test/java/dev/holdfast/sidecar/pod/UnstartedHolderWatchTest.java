@@ -4,7 +4,7 @@ import static java.time.Duration.ofMinutes;
 import static java.time.Duration.ofSeconds;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.holdfast.redlock.internal.protocol.Standing;
+import dev.holdfast.redlock.internal.protocol.CandidatePriority;
 import dev.holdfast.sidecar.FakeTime;
 import dev.holdfast.sidecar.kubernetes.ContainersPhase;
 import dev.holdfast.sidecar.kubernetes.PodView.ContainerCreationGate;
@@ -219,11 +219,11 @@ class UnstartedHolderWatchTest {
 
     @Test
     void podThatGivesBackItsLocksLetsOthersGoFirst() {
-        List<Standing> priorities = new ArrayList<>();
+        List<CandidatePriority> priorities = new ArrayList<>();
 
         assertThat(new UnstartedHolderWatch.ElectionPodLocks(List.of(), priorities::add).handOverAll())
                 .isDone();
 
-        assertThat(priorities).containsExactly(Standing.FAILING);
+        assertThat(priorities).containsExactly(CandidatePriority.FAILING);
     }
 }

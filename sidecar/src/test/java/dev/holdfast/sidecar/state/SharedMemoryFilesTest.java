@@ -79,7 +79,7 @@ class SharedMemoryFilesTest {
                         redlock,
                         LOCK,
                         new KeyLeaseRegistry(environment, Clock.systemUTC(), (_, _) -> {}),
-                        LeaseTiming.LONGEST);
+                        LeaseTiming.MAX_LEASE);
                 Mutex.AcquireOptions acquireOptions = new Mutex.AcquireOptions(LEASE, LEASE, false);
                 Caller caller = new Caller(Caller.Kind.REQUEST, "0".repeat(32));
                 for (int key = 0; key < KeyLeaseRegistry.MAX_KEYS; key++) {

@@ -100,7 +100,7 @@ final class ModelTerm implements ActiveTerm {
     }
 
     @Override
-    public Duration prolong() {
+    public Duration extendValidity() {
         if (mayBeProlonged && validUntil > lock.millis) {
             extend(Math.min(MAX_VALIDITY_MILLIS, handOverSince + MAX_HANDOVER_MILLIS - lock.millis));
         }

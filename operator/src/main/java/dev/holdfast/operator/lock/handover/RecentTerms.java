@@ -2,7 +2,7 @@ package dev.holdfast.operator.lock.handover;
 
 import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.DistributedLockStatus;
-import dev.holdfast.crds.DistributedLockStatus.Turn;
+import dev.holdfast.crds.DistributedLockStatus.TermRecord;
 import dev.holdfast.operator.lock.pods.LockHolders.HeldLease;
 import java.time.DateTimeException;
 import java.time.Duration;
@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
  * Looks up in a lock's history when its pods held it. A pod's condition is no reliable source for that, because a
  * restarted sidecar writes a new transition time.
  */
-record RecentTerms(List<Turn> history, Instant now) {
+record RecentTerms(List<TermRecord> history, Instant now) {
 
     /**
      * How long after a term the kubelet may still report a readiness probe that passed only because the pod held the
@@ -25,7 +25,7 @@ record RecentTerms(List<Turn> history, Instant now) {
      */
     private static final Duration READINESS_REPORT_LAG = Duration.ofSeconds(15);
 
-    static List<Turn> historyOf(DistributedLock lock) {
+    static List<TermRecord> historyOf(DistributedLock lock) {
         return Optional.ofNullable(lock.getStatus())
                 .map(DistributedLockStatus::history)
                 .orElse(List.of());
@@ -54,7 +54,7 @@ record RecentTerms(List<Turn> history, Instant now) {
                 : Optional.empty();
     }
 
-    private Stream<Turn> termsOf(String pod) {
+    private Stream<TermRecord> termsOf(String pod) {
         return history.stream().filter(term -> pod.equals(term.pod()));
     }
 

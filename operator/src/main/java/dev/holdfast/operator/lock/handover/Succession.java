@@ -6,7 +6,7 @@ import dev.holdfast.contract.Preference;
 import dev.holdfast.contract.ResignRequest;
 import dev.holdfast.crds.DistributedLockSpec;
 import dev.holdfast.crds.DistributedLockSpec.Mode;
-import dev.holdfast.crds.DistributedLockStatus.Turn;
+import dev.holdfast.crds.DistributedLockStatus.TermRecord;
 import dev.holdfast.operator.lock.pods.LockHolders;
 import dev.holdfast.operator.lock.pods.LockHolders.HeldLease;
 import io.fabric8.kubernetes.api.model.Pod;
@@ -70,7 +70,7 @@ public record Succession(
     static Succession of(
             DistributedLockSpec spec,
             LockHolders pods,
-            List<Turn> history,
+            List<TermRecord> history,
             Function<Pod, CordonState> cordons,
             Supplier<Revisions> revisions,
             Instant now) {

@@ -82,7 +82,7 @@ public final class NodeSetMigration {
         Duration maxLeaseDuration = configuration
                 .map(Json::parseObject)
                 .flatMap(LockFile::maxLeaseIn)
-                .orElse(DistributedLockSpec.LONGEST_LEASE);
+                .orElse(DistributedLockSpec.MAX_LEASE);
         if (!leaseExpiryWaits.hasElapsed(uid, maxLeaseDuration)) {
             return waitingForMigration(
                     requested,

@@ -225,7 +225,7 @@ public final class ShardMigration {
                 .filter(pod -> isOlderThanLock(pod, lock))
                 .flatMap(pod -> shardCountOf(pods.lockName(), pod).stream());
         return Stream.concat(Stream.concat(reportedShardCounts(pods), shown.stream()), noted)
-                .filter(count -> count >= 2 && count <= LockFile.MOST_SHARDS)
+                .filter(count -> count >= 2 && count <= LockFile.MAX_SHARDS)
                 .findFirst()
                 .orElse(desiredShardCount);
     }
@@ -234,7 +234,7 @@ public final class ShardMigration {
         return pods.livePods().stream()
                 .flatMap(pod -> ShardClaims.shardReport(pods.lockName(), pod).stream())
                 .map(ShardReport::of)
-                .filter(count -> count <= LockFile.MOST_SHARDS)
+                .filter(count -> count <= LockFile.MAX_SHARDS)
                 .sorted();
     }
 
@@ -277,7 +277,7 @@ public final class ShardMigration {
                 .orElse(
                         nodes instanceof Ready ready
                                 ? ready.nodes().maxLeaseDuration()
-                                : DistributedLockSpec.LONGEST_LEASE);
+                                : DistributedLockSpec.MAX_LEASE);
     }
 
     /**

@@ -239,7 +239,7 @@ public record LockHolders(
         reportedLease(lock, pod).ifPresent(heldLease -> tokens.put(heldLease.slot(), heldLease.token()));
         ShardClaims.shardReport(lock, pod)
                 .ifPresent(report -> report.shards().forEach(owned -> tokens.put(owned.shard(), owned.token())));
-        tokens.keySet().removeIf(slot -> slot >= LockFile.MOST_SHARDS);
+        tokens.keySet().removeIf(slot -> slot >= LockFile.MAX_SHARDS);
         return tokens;
     }
 
@@ -395,7 +395,7 @@ public record LockHolders(
      */
     public static Set<String> locksOf(Pod pod) {
         return annotationValues(pod, PodContract.LOCKS_ANNOTATION)
-                .limit(PodContract.MOST_LOCKS)
+                .limit(PodContract.MAX_LOCKS)
                 .collect(toSet());
     }
 

@@ -5,7 +5,7 @@ import dev.holdfast.contract.ShardReport;
 import dev.holdfast.contract.ShardReport.OwnedShard;
 import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.DistributedLockStatus;
-import dev.holdfast.crds.DistributedLockStatus.Turn;
+import dev.holdfast.crds.DistributedLockStatus.TermRecord;
 import dev.holdfast.operator.lock.pods.LockHolders.HeldLease;
 import io.fabric8.kubernetes.api.model.Pod;
 import io.fabric8.kubernetes.api.model.PodCondition;
@@ -38,7 +38,7 @@ public final class ShardClaims {
      */
     public static LockHolders of(DistributedLock resource, int count, Collection<Pod> pods) {
         String lock = resource.getMetadata().getName();
-        List<Turn> history = Optional.ofNullable(resource.getStatus())
+        List<TermRecord> history = Optional.ofNullable(resource.getStatus())
                 .map(DistributedLockStatus::history)
                 .orElse(List.of());
         Map<Integer, HeldLease> byShard = new TreeMap<>();
@@ -96,7 +96,7 @@ public final class ShardClaims {
      * reports it. The later term must have a greater fencing token and must not have started earlier, because tokens
      * may restart lower after a move to other Redis nodes.
      */
-    private static boolean isSuperseded(OwnedShard owned, List<Turn> history) {
+    private static boolean isSuperseded(OwnedShard owned, List<TermRecord> history) {
         return history.stream()
                 .anyMatch(turn -> Objects.requireNonNullElse(turn.slot(), 0) == owned.shard()
                         && turn.fencingToken() > owned.token()

@@ -48,7 +48,7 @@ public record DegradedCondition(String reason, String message, List<String> affe
 
     public DegradedCondition {
         affectedPods = affectedPods.stream()
-                .limit(DistributedLockStatus.MOST_DEGRADED_PODS)
+                .limit(DistributedLockStatus.MAX_DEGRADED_PODS)
                 .toList();
     }
 

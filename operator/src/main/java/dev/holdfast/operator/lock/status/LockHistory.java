@@ -4,7 +4,7 @@ import dev.holdfast.contract.LockFile;
 import dev.holdfast.crds.DistributedLockSpec;
 import dev.holdfast.crds.DistributedLockStatus;
 import dev.holdfast.crds.DistributedLockStatus.Holder;
-import dev.holdfast.crds.DistributedLockStatus.Turn;
+import dev.holdfast.crds.DistributedLockStatus.TermRecord;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -19,11 +19,11 @@ import org.jspecify.annotations.Nullable;
  */
 public final class LockHistory {
 
-    private final List<Turn> terms;
+    private final List<TermRecord> terms;
     private final List<Holder> previousHolders;
     private final TermEndReasons endReasons;
 
-    private LockHistory(List<Turn> previousTerms, List<Holder> previousHolders, TermEndReasons endReasons) {
+    private LockHistory(List<TermRecord> previousTerms, List<Holder> previousHolders, TermEndReasons endReasons) {
         this.terms = new ArrayList<>(previousTerms);
         this.previousHolders = previousHolders;
         this.endReasons = endReasons;
@@ -36,8 +36,11 @@ public final class LockHistory {
      * @param previousHolders the holders in the previous status
      * @param holders the current holders
      */
-    public static List<Turn> nextHistory(
-            List<Turn> previousTerms, List<Holder> previousHolders, List<Holder> holders, TermEndReasons endReasons) {
+    public static List<TermRecord> nextHistory(
+            List<TermRecord> previousTerms,
+            List<Holder> previousHolders,
+            List<Holder> holders,
+            TermEndReasons endReasons) {
         LockHistory history = new LockHistory(previousTerms, previousHolders, endReasons);
         if (previousTerms.isEmpty()) {
             history.recordTermStarts(previousHolders); // An older operator writes holders, but no history.
@@ -54,7 +57,7 @@ public final class LockHistory {
      * first two arguments are the history and the holders of the previous status.
      */
     static List<Holder> newlyAcquiredHolders(
-            List<Turn> previousTerms, List<Holder> previousHolders, List<Holder> holders) {
+            List<TermRecord> previousTerms, List<Holder> previousHolders, List<Holder> holders) {
         return holders.stream()
                 .filter(current -> previousHolders.stream().noneMatch(old -> isTermOf(current, runningTerm(old, ""))))
                 .filter(current -> !isLeaseInHistory(current, previousTerms))
@@ -62,12 +65,12 @@ public final class LockHistory {
     }
 
     /** Whether the history has a term for this holder's lease. The token 0 means unknown, and never matches. */
-    private static boolean isLeaseInHistory(Holder holder, List<Turn> terms) {
+    private static boolean isLeaseInHistory(Holder holder, List<TermRecord> terms) {
         return holder.fencingToken() != 0 && terms.stream().anyMatch(term -> isTermOf(holder, term));
     }
 
     private void recordTermStarts(List<Holder> holders) {
-        int slots = endReasons.isSharded() ? LockFile.MOST_SHARDS : DistributedLockSpec.MOST_HOLDERS;
+        int slots = endReasons.isSharded() ? LockFile.MAX_SHARDS : DistributedLockSpec.MAX_HOLDERS;
         holders.stream()
                 // Skip out-of-range slots, because a pod can report any slot number.
                 .filter(holder -> slotOrZero(holder.slot()) < slots)
@@ -89,7 +92,7 @@ public final class LockHistory {
         }
         Instant since = endReasons.parseTimeOrNow(holder.since());
         if (last >= 0) {
-            Turn previous = terms.get(last);
+            TermRecord previous = terms.get(last);
             if (previous.ended() == null) {
                 previous = endReasons.endTerm(previous, previousHolderOf(previous), Optional.of(since));
                 terms.set(last, previous);
@@ -118,11 +121,11 @@ public final class LockHistory {
      * reports the lease, because only this entry records that the report is stale.
      */
     private void trim() {
-        List<Turn> ended = terms.stream()
+        List<TermRecord> ended = terms.stream()
                 .filter(term -> term.ended() != null && !endReasons.isContradictedByRedis(term))
                 .sorted(Comparator.comparing(term -> endReasons.parseTimeOrNow(term.until())))
                 .toList();
-        int kept = endReasons.isSharded() ? DistributedLockStatus.ENDED_SHARD_TURNS : DistributedLockStatus.ENDED_TURNS;
+        int kept = endReasons.isSharded() ? DistributedLockStatus.ENDED_SHARD_TERMS : DistributedLockStatus.ENDED_TURNS;
         int surplus = Math.min(terms.size() - DistributedLockStatus.TURNS, ended.size() - kept);
         ended.stream().limit(Math.max(0, surplus)).forEach(terms::remove);
     }
@@ -135,15 +138,15 @@ public final class LockHistory {
         return index;
     }
 
-    private Optional<Holder> previousHolderOf(Turn term) {
+    private Optional<Holder> previousHolderOf(TermRecord term) {
         return previousHolders.stream().filter(holder -> isTermOf(holder, term)).findAny();
     }
 
-    private static Turn runningTerm(Holder holder, String since) {
-        return new Turn(holder.pod(), holder.slot(), holder.fencingToken(), since, null, null, null);
+    private static TermRecord runningTerm(Holder holder, String since) {
+        return new TermRecord(holder.pod(), holder.slot(), holder.fencingToken(), since, null, null, null);
     }
 
-    private static boolean isTermOf(Holder holder, Turn term) {
+    private static boolean isTermOf(Holder holder, TermRecord term) {
         return term.pod().equals(holder.pod())
                 && term.fencingToken() == holder.fencingToken()
                 && slotOrZero(term.slot()) == slotOrZero(holder.slot());

@@ -3,7 +3,7 @@ package dev.holdfast.operator.lock.status;
 import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.DistributedLockStatus;
 import dev.holdfast.crds.DistributedLockStatus.Holder;
-import dev.holdfast.crds.DistributedLockStatus.Turn;
+import dev.holdfast.crds.DistributedLockStatus.TermRecord;
 import dev.holdfast.operator.api.Conditions;
 import dev.holdfast.operator.api.EventRecorder;
 import dev.holdfast.operator.api.StatusPatch;
@@ -118,7 +118,7 @@ public final class LockStatusWriter {
             ModeSpecificStatus modeStatus,
             Consumer<Conditions> setReadyConditions) {
         DistributedLockStatus before = Objects.requireNonNullElse(lock.getStatus(), EMPTY_STATUS);
-        List<Turn> history = Objects.requireNonNullElse(before.history(), List.of());
+        List<TermRecord> history = Objects.requireNonNullElse(before.history(), List.of());
         List<Holder> known = holders(before);
         List<Holder> holders = modeStatus.holders();
         List<Holder> everywhere = withHolderFromOtherCluster(holders, crossClusterStatus.remoteHolder());

@@ -7,7 +7,7 @@ import dev.holdfast.contract.PodContract;
 import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.DistributedLockSpec;
 import dev.holdfast.crds.DistributedLockStatus.Holder;
-import dev.holdfast.crds.DistributedLockStatus.Turn;
+import dev.holdfast.crds.DistributedLockStatus.TermRecord;
 import dev.holdfast.operator.lock.handover.HandoverCause;
 import dev.holdfast.operator.lock.handover.Succession;
 import dev.holdfast.operator.lock.migration.ShardResize;
@@ -61,8 +61,8 @@ public record TermEndReasons(DistributedLockSpec spec, LockHolders pods, Instant
 
     private record EndReason(String reason, @Nullable String message) {
 
-        Turn applyTo(Turn term, Instant until) {
-            return new Turn(
+        TermRecord applyTo(TermRecord term, Instant until) {
+            return new TermRecord(
                     term.pod(), term.slot(), term.fencingToken(), term.since(), until.toString(), reason, message);
         }
     }
@@ -81,11 +81,11 @@ public record TermEndReasons(DistributedLockSpec spec, LockHolders pods, Instant
     }
 
     /** Whether Redis has shown the end of a term that its pod still reports. */
-    boolean isContradictedByRedis(Turn term) {
+    boolean isContradictedByRedis(TermRecord term) {
         return pods.contradictedLeases().stream().anyMatch(heldLease -> isLeaseOfTerm(heldLease, term));
     }
 
-    private static boolean isLeaseOfTerm(HeldLease heldLease, Turn term) {
+    private static boolean isLeaseOfTerm(HeldLease heldLease, TermRecord term) {
         return heldLease.token() == term.fencingToken()
                 && heldLease.slot() == LockHistory.slotOrZero(term.slot())
                 && heldLease.pod().getMetadata().getName().equals(term.pod());
@@ -97,7 +97,7 @@ public record TermEndReasons(DistributedLockSpec spec, LockHolders pods, Instant
      * @param holder the term's holder in the previous status
      * @param nextTermStart when the next term of the slot began
      */
-    Turn endTerm(Turn term, Optional<Holder> holder, Optional<Instant> nextTermStart) {
+    TermRecord endTerm(TermRecord term, Optional<Holder> holder, Optional<Instant> nextTermStart) {
         Optional<Pod> pod = pods.pod(term.pod())
                 .filter(it -> holder.isEmpty()
                         || Objects.equals(holder.get().uid(), it.getMetadata().getUid()));
@@ -146,7 +146,7 @@ public record TermEndReasons(DistributedLockSpec spec, LockHolders pods, Instant
      * lock. A term is wrongly recorded as {@code Vanished} when the successor's report arrives before the former
      * holder's. A pod that really vanished either reports nothing, or reports a release time after the end of the term.
      */
-    Turn correctEndReasonIfPodReportedRelease(Turn term) {
+    TermRecord correctEndReasonIfPodReportedRelease(TermRecord term) {
         if (!Objects.equals(NO_RELEASE_REPORTED.message, term.message())) {
             return term;
         }
@@ -168,7 +168,7 @@ public record TermEndReasons(DistributedLockSpec spec, LockHolders pods, Instant
                 .orElse(term);
     }
 
-    private EndReason inferEndReasonFromPodStatus(Pod pod, Turn term, String reportedSince, Instant until) {
+    private EndReason inferEndReasonFromPodStatus(Pod pod, TermRecord term, String reportedSince, Instant until) {
         if (ownsOtherShardsButNotThisOne(pod, term)) {
             // The pod has lost this shard but owns others. That counts as a graceful release only if the operator sees
             // it within a few seconds of the term's end. If it sees it later, the pod may have crashed and acquired the
@@ -210,7 +210,7 @@ public record TermEndReasons(DistributedLockSpec spec, LockHolders pods, Instant
      * Determines why a term ended when the sidecar reported its end without a hand-over request. An unknown cause
      * yields a plain "Released".
      */
-    private EndReason reasonWithoutHandoverRequest(Pod pod, Turn term, @Nullable Cause cause, Instant until) {
+    private EndReason reasonWithoutHandoverRequest(Pod pod, TermRecord term, @Nullable Cause cause, Instant until) {
         Duration maxHold = spec.maxHold();
         if (cause == Cause.UNHEALTHY) {
             return new EndReason("Unhealthy", "its application was not healthy or did not run");
@@ -231,7 +231,7 @@ public record TermEndReasons(DistributedLockSpec spec, LockHolders pods, Instant
         return new EndReason("Released", null);
     }
 
-    private Optional<EndReason> reasonFromHandoverRequest(Pod pod, Turn term) {
+    private Optional<EndReason> reasonFromHandoverRequest(Pod pod, TermRecord term) {
         String cause = HandoverCause.recordedCause(pods.lockName(), pod, term.fencingToken())
                 .map(HandoverCause::historyMessage)
                 .orElse("on request");
@@ -242,7 +242,7 @@ public record TermEndReasons(DistributedLockSpec spec, LockHolders pods, Instant
                         : new EndReason("HandedOver", cause));
     }
 
-    private boolean ownsOtherShardsButNotThisOne(Pod pod, Turn term) {
+    private boolean ownsOtherShardsButNotThisOne(Pod pod, TermRecord term) {
         return ShardClaims.shardReport(pods.lockName(), pod)
                 .filter(report -> report.shards().stream()
                         .noneMatch(owned -> owned.shard() == LockHistory.slotOrZero(term.slot())

@@ -3,10 +3,10 @@ package dev.holdfast.operator.nodeset.clusters;
 import dev.holdfast.contract.Sharing;
 import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.operator.api.NodeSetNames;
-import dev.holdfast.redlock.internal.admin.ClusterBoard.Name;
-import dev.holdfast.redlock.internal.admin.ClusterBoard.Reached;
-import dev.holdfast.redlock.internal.admin.ClusterBoard.Reading;
 import dev.holdfast.redlock.internal.admin.ClusterReport;
+import dev.holdfast.redlock.internal.admin.ClusterReportExchange.Name;
+import dev.holdfast.redlock.internal.admin.ClusterReportExchange.Reached;
+import dev.holdfast.redlock.internal.admin.ClusterReportExchange.Reading;
 import java.time.Duration;
 import java.util.Comparator;
 import java.util.List;
@@ -52,7 +52,7 @@ public record ClusterAgreement(String reason, String message) {
      * How much older than a cluster's report the Redis server IDs in it may be. An operator reports the IDs that it saw
      * in its previous polling round.
      */
-    private static final Duration MAX_DELAY_FROM_READING_TO_REPORTING_SERVER_ID = Duration.ofSeconds(10);
+    private static final Duration MAX_SERVER_ID_AGE = Duration.ofSeconds(10);
 
     public boolean doClustersAgree() {
         return reason.equals(REASON_SAME_SERVERS);
@@ -161,12 +161,11 @@ public record ClusterAgreement(String reason, String message) {
         }
         return localView
                 .filter(server -> !server.id().equals(reportedServerId))
-                .map(server ->
-                        server.uptime().compareTo(report.age().plus(MAX_DELAY_FROM_READING_TO_REPORTING_SERVER_ID)) < 0
-                                ? notReached(cluster, address) // The server may have restarted since the report.
-                                : new ClusterAgreement(
-                                        REASON_SERVER_MISMATCH,
-                                        "cluster " + cluster + " reaches another server at " + address));
+                .map(server -> server.uptime().compareTo(report.age().plus(MAX_SERVER_ID_AGE)) < 0
+                        ? notReached(cluster, address) // The server may have restarted since the report.
+                        : new ClusterAgreement(
+                                REASON_SERVER_MISMATCH,
+                                "cluster " + cluster + " reaches another server at " + address));
     }
 
     private static ClusterAgreement notReached(String cluster, String address) {

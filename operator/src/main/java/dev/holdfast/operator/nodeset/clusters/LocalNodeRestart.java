@@ -10,7 +10,7 @@ import dev.holdfast.operator.nodeset.managed.NodeReplacement.ReplacementPlan;
 import dev.holdfast.operator.nodeset.redis.KeptKeysProgress;
 import dev.holdfast.operator.nodeset.redis.NodeClient;
 import dev.holdfast.operator.nodeset.redis.NodeClient.Credentials;
-import dev.holdfast.redlock.internal.admin.RestartTurn;
+import dev.holdfast.redlock.internal.admin.RestartLease;
 import io.fabric8.kubernetes.api.model.Pod;
 import io.fabric8.kubernetes.api.model.apps.StatefulSet;
 import java.time.Duration;
@@ -24,7 +24,7 @@ import java.util.stream.Stream;
  * Replaces the pod of a {@link LocalNode} after its pod template has changed.
  *
  * <p>The same change reaches all clusters at once, and no PodDisruptionBudget spans clusters. To keep the quorum, a
- * voting node is therefore replaced only while all nodes vote and this cluster holds the {@link RestartTurn}, a
+ * voting node is therefore replaced only while all nodes vote and this cluster holds the {@link RestartLease}, a
  * cross-cluster restart lock. Thread-safe.
  */
 final class LocalNodeRestart {
@@ -33,7 +33,7 @@ final class LocalNodeRestart {
      * How long after requesting the restart lock the eviction may still start. The rest of the lock's duration is
      * reserved for the eviction and for the next reconciliation, which extends the lock.
      */
-    private static final Duration MAX_EVICTION_DELAY_AFTER_REQUESTING_RESTART_LOCK = RestartTurn.LENGTH.dividedBy(2);
+    private static final Duration MAX_EVICTION_DELAY = RestartLease.LENGTH.dividedBy(2);
 
     /**
      * Substrings of errors that show that a node runs with outdated credentials: Redis rejects the login, or Java
@@ -156,22 +156,21 @@ final class LocalNodeRestart {
      */
     private Optional<String> acquireRestartLock(LocalNode node, Credentials credentials) {
         long startNanos = System.nanoTime();
-        if (!callRestartLock(node, credentials, RestartTurn::take)) {
+        if (!callRestartLock(node, credentials, RestartLease::take)) {
             return Optional.of("another cluster has replaced its Redis node");
         }
         // Inspect again, because the previous holder of the restart lock may have stopped its node in the meantime.
         return describeWaitForNonVotingNode(
                         nodeClient.inspect(node.set(), credentials).nodes())
                 .or(() -> Optional.of("the Redis nodes answer faster")
-                        .filter(_ -> System.nanoTime() - startNanos
-                                > MAX_EVICTION_DELAY_AFTER_REQUESTING_RESTART_LOCK.toNanos()));
+                        .filter(_ -> System.nanoTime() - startNanos > MAX_EVICTION_DELAY.toNanos()));
     }
 
-    private boolean callRestartLock(LocalNode node, Credentials credentials, Function<RestartTurn, Boolean> work) {
+    private boolean callRestartLock(LocalNode node, Credentials credentials, Function<RestartLease, Boolean> work) {
         return nodeClient.withAdminAccess(
                 node.set(),
                 credentials,
-                shared -> work.apply(new RestartTurn(shared.set(NodeSetNames.uid(node.set())), node.name())));
+                shared -> work.apply(new RestartLease(shared.set(NodeSetNames.uid(node.set())), node.name())));
     }
 
     private static ReplacementPlan planWaitingFor(String awaitedCondition) {

@@ -2,8 +2,8 @@ package dev.holdfast.operator.nodeset.clusters;
 
 import dev.holdfast.operator.nodeset.clusters.SharedLock.ActiveLease;
 import dev.holdfast.operator.nodeset.clusters.SharedLock.LockContenders;
-import dev.holdfast.redlock.internal.admin.LockCensus;
-import dev.holdfast.redlock.internal.admin.LockCensus.ShownLease;
+import dev.holdfast.redlock.internal.admin.LockSnapshot;
+import dev.holdfast.redlock.internal.admin.LockSnapshot.ObservedLease;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.Map;
@@ -23,7 +23,7 @@ final class LockObservations {
     private static final Duration CANDIDATE_RETENTION_AFTER_LAST_SEEN = Duration.ofSeconds(5);
 
     private final Map<String, Long> lastSeenNanosByPod = new HashMap<>();
-    private Optional<ShownLease> lastLease = Optional.empty();
+    private Optional<ObservedLease> lastLease = Optional.empty();
     private long leaseChangedAtNanos;
     private Set<String> pausingClusters = Set.of();
 
@@ -32,7 +32,7 @@ final class LockObservations {
      *
      * @param nowNanos the time of a monotonic clock, in nanoseconds
      */
-    LockContenders observe(LockCensus census, long nowNanos) {
+    LockContenders observe(LockSnapshot census, long nowNanos) {
         if (!census.lease().equals(lastLease)) {
             lastLease = census.lease();
             leaseChangedAtNanos = nowNanos;

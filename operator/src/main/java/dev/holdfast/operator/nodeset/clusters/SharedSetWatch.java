@@ -5,11 +5,11 @@ import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.operator.api.NodeSetNames;
 import dev.holdfast.operator.nodeset.redis.NodeClient;
 import dev.holdfast.redlock.Redlock;
-import dev.holdfast.redlock.internal.admin.ClusterBoard;
-import dev.holdfast.redlock.internal.admin.ClusterBoard.Name;
-import dev.holdfast.redlock.internal.admin.ClusterBoard.Reading;
 import dev.holdfast.redlock.internal.admin.ClusterReport;
-import dev.holdfast.redlock.internal.admin.LockCensus;
+import dev.holdfast.redlock.internal.admin.ClusterReportExchange;
+import dev.holdfast.redlock.internal.admin.ClusterReportExchange.Name;
+import dev.holdfast.redlock.internal.admin.ClusterReportExchange.Reading;
+import dev.holdfast.redlock.internal.admin.LockSnapshot;
 import dev.holdfast.redlock.redis.NodeSet;
 import io.fabric8.kubernetes.client.KubernetesClientException;
 import io.javaoperatorsdk.operator.processing.event.ResourceID;
@@ -63,7 +63,7 @@ final class SharedSetWatch implements AutoCloseable {
     private final Set<String> locksRecordedAsShared = new HashSet<>();
     private Map<String, String> lastWrittenDescriptionsByLock = Map.of();
     private boolean didLastPollConfirmOurClusterName;
-    private @Nullable ClusterBoard clusterReportExchange;
+    private @Nullable ClusterReportExchange clusterReportExchange;
     private @Nullable OpenEngine openEngine;
 
     /**
@@ -166,7 +166,7 @@ final class SharedSetWatch implements AutoCloseable {
 
     private void poll(RedisNodeSet set) {
         if (clusterReportExchange == null) {
-            clusterReportExchange = new ClusterBoard(dependencies.clusterId.get());
+            clusterReportExchange = new ClusterReportExchange(dependencies.clusterId.get());
         }
         Sharing sharing = new Sharing(dependencies.clusterName, NodeSetNames.sharingClusterNames(set));
         NodeClient.Credentials login = credentials;
@@ -260,7 +260,7 @@ final class SharedSetWatch implements AutoCloseable {
 
     private SharedLock buildLockSnapshot(String name, Sharing sharing, Reading reading) {
         LockObservations seen = observationsByLock.computeIfAbsent(name, _ -> new LockObservations());
-        Optional<LockCensus> census = Optional.ofNullable(reading.locks().get(name));
+        Optional<LockSnapshot> census = Optional.ofNullable(reading.locks().get(name));
         Optional<SharedLock.LockContenders> pods = census.map(it -> seen.observe(it, System.nanoTime()));
         return new SharedLock(
                 sharing,

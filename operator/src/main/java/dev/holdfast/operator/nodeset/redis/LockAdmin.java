@@ -8,8 +8,8 @@ import dev.holdfast.operator.api.NodeSetNames;
 import dev.holdfast.redlock.Environment;
 import dev.holdfast.redlock.SystemEnvironment;
 import dev.holdfast.redlock.internal.admin.EndedLeases;
-import dev.holdfast.redlock.internal.admin.LockBar;
-import dev.holdfast.redlock.internal.admin.SharedNodes;
+import dev.holdfast.redlock.internal.admin.MultiTenantNodes;
+import dev.holdfast.redlock.internal.admin.PauseMarker;
 import dev.holdfast.redlock.internal.admin.UnreachableHolderNotifier;
 import dev.holdfast.redlock.redis.NodeSet;
 import java.time.Duration;
@@ -20,7 +20,7 @@ import java.util.function.Function;
 import java.util.stream.Collectors;
 
 /**
- * The operator's administrative operations on locks in Redis: pausing and resuming a lock (see {@link LockBar}),
+ * The operator's administrative operations on locks in Redis: pausing and resuming a lock (see {@link PauseMarker}),
  * releasing the leases of terminated pods, marking holders as unreachable, and reading lock entries. Calls block on
  * Redis unless stated otherwise. Thread-safe.
  */
@@ -65,9 +65,9 @@ public final class LockAdmin {
      * observed each lease.
      */
     public final class LockPauser {
-        private final LockBar pauseMarkers;
+        private final PauseMarker pauseMarkers;
 
-        private LockPauser(LockBar pauseMarkers) {
+        private LockPauser(PauseMarker pauseMarkers) {
             this.pauseMarkers = pauseMarkers;
         }
 
@@ -91,7 +91,7 @@ public final class LockAdmin {
                             .map(pod -> Sharing.holder(pod, sharing.cluster()))
                             .collect(Collectors.toSet()))
                     .orElse(podsDeniedRenewal);
-            LockBar.Survey survey;
+            PauseMarker.Survey survey;
             try {
                 survey = nodeClient.withAdminAccess(
                         set,
@@ -120,7 +120,7 @@ public final class LockAdmin {
         }
     }
 
-    private static NodeSet toEngineNodeSet(SharedNodes nodes, LockFile.Nodes lockNodes) {
+    private static NodeSet toEngineNodeSet(MultiTenantNodes nodes, LockFile.Nodes lockNodes) {
         NodeSet set = nodes.set(lockNodes.uid());
         return lockNodes
                 .sharing()
@@ -132,7 +132,9 @@ public final class LockAdmin {
     public LockPauser newPauser(String lock, boolean hasShards) {
         String successor = PodContract.SUSPENDING_SUCCESSOR;
         return new LockPauser(
-                hasShards ? LockBar.ofShards(lock, successor, environment) : new LockBar(lock, successor, environment));
+                hasShards
+                        ? PauseMarker.ofShards(lock, successor, environment)
+                        : new PauseMarker(lock, successor, environment));
     }
 
     /**
@@ -149,7 +151,7 @@ public final class LockAdmin {
             String pod,
             Map<Integer, Long> fencingTokensBySlot) {
         String holder = holderNameOnRedis(lockNodes, pod);
-        SharedNodes shared = nodeClient.withAdminAccess(set, credentials.apply(set), Function.identity());
+        MultiTenantNodes shared = nodeClient.withAdminAccess(set, credentials.apply(set), Function.identity());
         NodeSet on = toEngineNodeSet(shared, lockNodes);
         Thread.ofVirtual()
                 .name("release-ended")
@@ -163,7 +165,7 @@ public final class LockAdmin {
      */
     public void markHolderUnreachableAsync(
             RedisNodeSet set, LockFile.Nodes lockNodes, String lock, String pod, Duration markTtl) {
-        SharedNodes shared = nodeClient.withAdminAccess(set, credentials.apply(set), Function.identity());
+        MultiTenantNodes shared = nodeClient.withAdminAccess(set, credentials.apply(set), Function.identity());
         NodeSet on = toEngineNodeSet(shared, lockNodes);
         Thread.ofVirtual()
                 .name("mark-unreachable")
@@ -190,7 +192,7 @@ public final class LockAdmin {
             return nodeClient.withAdminAccess(
                     set,
                     credentials.apply(set),
-                    it -> LockBar.lift(toEngineNodeSet(it, lockNodes), it.resolver(), lock));
+                    it -> PauseMarker.lift(toEngineNodeSet(it, lockNodes), it.resolver(), lock));
         } catch (IllegalArgumentException _) {
             return false; // The set's status already reports the invalid configuration.
         }

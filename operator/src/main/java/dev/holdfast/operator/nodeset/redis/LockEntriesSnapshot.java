@@ -55,7 +55,7 @@ public final class LockEntriesSnapshot {
             @Override
             public Optional<StoredLease> lease(int slot) {
                 return entries.lease(uid, lock, slot)
-                        .map(lease -> new StoredLease(lease.holder().pod(), lease.operation()));
+                        .map(lease -> new StoredLease(lease.holder().pod(), lease.sequenceNumber()));
             }
         });
     }

@@ -4,7 +4,7 @@ import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.crds.RedisNodeSetStatus.Node;
 import dev.holdfast.operator.api.NodeSetNames;
 import dev.holdfast.redlock.internal.admin.LockEntries;
-import dev.holdfast.redlock.internal.admin.SharedNodes;
+import dev.holdfast.redlock.internal.admin.MultiTenantNodes;
 import dev.holdfast.redlock.internal.admission.EarlyAdmission;
 import dev.holdfast.redlock.internal.protocol.FailureCause;
 import java.time.Instant;
@@ -38,7 +38,7 @@ public interface NodeClient {
      * Runs {@code work} with administrative access to the set's Redis nodes: their ACL users, their functions, and the
      * logical sets of namespaces.
      */
-    <T> T withAdminAccess(RedisNodeSet set, Credentials operatorCredentials, Function<SharedNodes, T> work);
+    <T> T withAdminAccess(RedisNodeSet set, Credentials operatorCredentials, Function<MultiTenantNodes, T> work);
 
     /**
      * Reads the leases that the Redis nodes store for these locks. Do not call it from a reconciliation thread. Only a
@@ -132,7 +132,8 @@ public interface NodeClient {
         }
 
         @Override
-        public <T> T withAdminAccess(RedisNodeSet set, Credentials operatorCredentials, Function<SharedNodes, T> work) {
+        public <T> T withAdminAccess(
+                RedisNodeSet set, Credentials operatorCredentials, Function<MultiTenantNodes, T> work) {
             return permitReleaser.callWithoutConcurrencyPermit(
                     () -> delegate.withAdminAccess(set, operatorCredentials, work));
         }

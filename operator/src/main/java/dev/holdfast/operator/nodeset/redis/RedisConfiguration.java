@@ -5,7 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import dev.holdfast.crds.RedisNodeSetSpec;
 import dev.holdfast.crds.RedisNodeSetSpec.Tls;
 import dev.holdfast.operator.api.NodeSetNames;
-import dev.holdfast.redlock.internal.admin.SharedNodes;
+import dev.holdfast.redlock.internal.admin.MultiTenantNodes;
 import io.fabric8.kubernetes.api.model.Quantity;
 import java.io.IOException;
 import java.io.InputStream;
@@ -54,7 +54,7 @@ public final class RedisConfiguration {
     }
 
     public static String render(RedisNodeSetSpec spec) {
-        List<String> lines = new ArrayList<>(SharedNodes.SETTINGS);
+        List<String> lines = new ArrayList<>(MultiTenantNodes.SETTINGS);
         lines.addAll(spec.tls() == Tls.Enabled ? tlsDirectives() : List.of("port " + NodeSetNames.REDIS_PORT));
         // Without storage, Redis writes nothing, and uses this directory only to load its functions.
         lines.add("dir " + (spec.storage() == null ? CONFIG_DIRECTORY : "/data"));

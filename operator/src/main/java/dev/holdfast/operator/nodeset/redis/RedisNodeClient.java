@@ -8,10 +8,10 @@ import dev.holdfast.crds.RedisNodeSetStatus.State;
 import dev.holdfast.operator.api.NodeSetNames;
 import dev.holdfast.operator.nodeset.redis.NodeClient.Credentials;
 import dev.holdfast.redlock.NodeStatus;
+import dev.holdfast.redlock.internal.admin.MultiTenantNodes;
 import dev.holdfast.redlock.internal.admin.NodeInspector;
 import dev.holdfast.redlock.internal.admin.NodeInspector.NodeInspection;
 import dev.holdfast.redlock.internal.admin.NodeSetCreator;
-import dev.holdfast.redlock.internal.admin.SharedNodes;
 import dev.holdfast.redlock.internal.admin.SharedQuarantine;
 import dev.holdfast.redlock.internal.admission.EarlyAdmission;
 import dev.holdfast.redlock.internal.protocol.FailureCause;
@@ -143,8 +143,9 @@ public final class RedisNodeClient implements NodeClient, AutoCloseable {
     }
 
     @Override
-    public <T> T withAdminAccess(RedisNodeSet set, Credentials operatorCredentials, Function<SharedNodes, T> work) {
-        return work.apply(new SharedNodes(toEngineNodeSet(set, operatorCredentials), resolver.resolverFor(set)));
+    public <T> T withAdminAccess(
+            RedisNodeSet set, Credentials operatorCredentials, Function<MultiTenantNodes, T> work) {
+        return work.apply(new MultiTenantNodes(toEngineNodeSet(set, operatorCredentials), resolver.resolverFor(set)));
     }
 
     @Override

@@ -39,7 +39,7 @@ class DegradedPodsTest {
         List<String> names = IntStream.range(0, 1000).mapToObj(i -> "pod-" + i).toList();
 
         assertThat(new DegradedCondition("PodNotReporting", "", names).affectedPods())
-                .isEqualTo(names.subList(0, DistributedLockStatus.MOST_DEGRADED_PODS));
+                .isEqualTo(names.subList(0, DistributedLockStatus.MAX_DEGRADED_PODS));
     }
 
     private static DistributedLockStatus status(String reason, String... pods) {

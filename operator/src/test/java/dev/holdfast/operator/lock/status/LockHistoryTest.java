@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.crds.DistributedLockSpec;
 import dev.holdfast.crds.DistributedLockStatus.Holder;
-import dev.holdfast.crds.DistributedLockStatus.Turn;
+import dev.holdfast.crds.DistributedLockStatus.TermRecord;
 import dev.holdfast.operator.lock.pods.LockHolders;
 import io.fabric8.kubernetes.api.model.Pod;
 import io.fabric8.kubernetes.api.model.PodBuilder;
@@ -28,7 +28,7 @@ class LockHistoryTest {
     private final Map<String, Pod> pods = new HashMap<>();
     private DistributedLockSpec spec = spec("{maxHold: 1h}");
     private Instant now = Instant.parse("2026-12-23T02:00:00Z");
-    private List<Turn> history = List.of();
+    private List<TermRecord> history = List.of();
     private List<Holder> known = List.of();
     private long contradicted = -1;
 
@@ -53,7 +53,7 @@ class LockHistoryTest {
         report("a", "False", reason, said);
         annotate("a", "resign", Objects.requireNonNullElse(resign, ""));
 
-        assertThat(fold()).containsExactly(new Turn("a", null, 100, since, now.toString(), ended, why));
+        assertThat(fold()).containsExactly(new TermRecord("a", null, 100, since, now.toString(), ended, why));
     }
 
     @ParameterizedTest
@@ -65,7 +65,9 @@ class LockHistoryTest {
         hold("b", 200, 0);
         report("b", "True", "Held", ofSuccessor);
 
-        assertThat(fold().getFirst()).extracting(Turn::ended, Turn::message).containsExactly(ended, why);
+        assertThat(fold().getFirst())
+                .extracting(TermRecord::ended, TermRecord::message)
+                .containsExactly(ended, why);
     }
 
     @Test
@@ -97,7 +99,7 @@ class LockHistoryTest {
     @Test
     void aResumedLeaseIsTheSameTurn() {
         hold("a", 100, 0);
-        List<Turn> before = fold();
+        List<TermRecord> before = fold();
         now = now.plusSeconds(30);
         report("a", "False", "Superseded", "the sidecar has ended");
         assertThat(fold()).isNotEqualTo(before);
@@ -115,7 +117,7 @@ class LockHistoryTest {
         fold();
         pods.remove("b");
 
-        assertThat(fold()).extracting(Turn::ended).containsExactly("Vanished", "PodDeleted");
+        assertThat(fold()).extracting(TermRecord::ended).containsExactly("Vanished", "PodDeleted");
     }
 
     @Test
@@ -125,8 +127,8 @@ class LockHistoryTest {
 
         assertThat(fold())
                 .containsExactly(
-                        new Turn("a", null, 100, "2026-12-22T00:00:00Z", now.toString(), "PodDeleted", null),
-                        new Turn("b", null, 200, now.toString(), null, null, null));
+                        new TermRecord("a", null, 100, "2026-12-22T00:00:00Z", now.toString(), "PodDeleted", null),
+                        new TermRecord("b", null, 200, now.toString(), null, null, null));
     }
 
     @Test
@@ -139,7 +141,9 @@ class LockHistoryTest {
         hold("b", 200, 0);
         now = now.plusSeconds(600);
 
-        assertThat(fold().getFirst()).extracting(Turn::until, Turn::ended).containsExactly(moved, "Unknown");
+        assertThat(fold().getFirst())
+                .extracting(TermRecord::until, TermRecord::ended)
+                .containsExactly(moved, "Unknown");
     }
 
     /** Pods acquire, release and vanish at random, and their clocks differ. */
@@ -160,23 +164,24 @@ class LockHistoryTest {
                     seen.add(token);
                 }
             }
-            List<Turn> turns = fold();
+            List<TermRecord> turns = fold();
             LockHolders.of("books", List.copyOf(pods.values()))
                     .staleClaimants()
                     .forEach(claim -> report(claim.getMetadata().getName(), "False", "Superseded", ""));
 
             assertThat(turns.stream()
                             .filter(turn -> turn.ended() == null)
-                            .map(Turn::fencingToken)
+                            .map(TermRecord::fencingToken)
                             .sorted())
                     .containsExactlyElementsOf(
                             known.stream().map(Holder::fencingToken).sorted().toList());
             assertThat(turns).hasSize(Math.min(seen.size(), Math.max(20, known.size() + 10)));
-            assertThat(turns.stream().map(Turn::fencingToken).toList())
+            assertThat(turns.stream().map(TermRecord::fencingToken).toList())
                     .isSorted()
                     .isSubsetOf(seen);
             if (slots == 1 && !seen.isEmpty()) {
-                assertThat(seen).endsWith(turns.stream().map(Turn::fencingToken).toArray(Long[]::new));
+                assertThat(seen)
+                        .endsWith(turns.stream().map(TermRecord::fencingToken).toArray(Long[]::new));
             }
             assertNoOverlap(turns);
             now = now.plusSeconds(3);
@@ -184,9 +189,9 @@ class LockHistoryTest {
         }
     }
 
-    private static void assertNoOverlap(List<Turn> turns) {
+    private static void assertNoOverlap(List<TermRecord> turns) {
         Map<Integer, List<String>> times = new HashMap<>();
-        for (Turn turn : turns) {
+        for (TermRecord turn : turns) {
             times.computeIfAbsent(LockHistory.slotOrZero(turn.slot()), _ -> new ArrayList<>())
                     .addAll(List.of(turn.since(), Objects.requireNonNullElse(turn.until(), "9999")));
         }
@@ -207,11 +212,11 @@ class LockHistoryTest {
 
         assertThat(history)
                 .filteredOn(turn -> turn.pod().equals("stale"))
-                .extracting(Turn::message)
+                .extracting(TermRecord::message)
                 .containsExactly("Redis showed the end, which the pod did not report");
     }
 
-    private List<Turn> fold() {
+    private List<TermRecord> fold() {
         LockHolders present = LockHolders.of("books", List.copyOf(pods.values()))
                 .withRedisCheckResults(heldLease -> heldLease.token() == contradicted, Set.of(), Set.of());
         List<Holder> holders = present.leases().stream()

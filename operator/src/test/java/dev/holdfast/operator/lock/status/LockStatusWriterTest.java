@@ -104,7 +104,7 @@ class LockStatusWriterTest {
     @Test
     void theStatusOfShardsFitsWithAPodForEach(KubernetesClient client) {
         DistributedLock lock = create(client);
-        List<Pod> pods = IntStream.range(0, LockFile.MOST_SHARDS)
+        List<Pod> pods = IntStream.range(0, LockFile.MAX_SHARDS)
                 .mapToObj(i -> pod(i, true))
                 .toList();
         NodeSetResolution nodes = new NodeSetResolution.Waiting("NodeSetStarting", "starting");
@@ -184,7 +184,7 @@ class LockStatusWriterTest {
         List<Pod> pods = IntStream.range(0, 40).mapToObj(i -> pod(i, true)).toList();
         LockHolders contradicted = LockHolders.of("late", pods).withRedisCheckResults(_ -> true, Set.of(), Set.of());
         showDegraded(lock.get(), "starting", contradicted);
-        assertThat(lock.get().getStatus().degradedPods()).hasSize(DistributedLockStatus.MOST_DEGRADED_PODS);
+        assertThat(lock.get().getStatus().degradedPods()).hasSize(DistributedLockStatus.MAX_DEGRADED_PODS);
 
         showDegraded(lock.get(), "still starting", contradicted);
         assertThat(lock.get().getStatus().degradedPods()).isNotNull();

@@ -18,9 +18,9 @@ import dev.holdfast.operator.certificates.CertificateRenewal.Purpose;
 import dev.holdfast.operator.nodeset.NodeSetResolution;
 import dev.holdfast.operator.nodeset.managed.ConfiguredRedis;
 import dev.holdfast.operator.nodeset.redis.NodeClient.Credentials;
+import dev.holdfast.redlock.internal.admin.MultiTenantNodes;
 import dev.holdfast.redlock.internal.admin.NodeUser;
 import dev.holdfast.redlock.internal.admin.NodeUser.Rights;
-import dev.holdfast.redlock.internal.admin.SharedNodes;
 import dev.holdfast.redlock.internal.protocol.FailureCause;
 import dev.holdfast.redlock.internal.redis.ExternalServers;
 import dev.holdfast.redlock.internal.redis.Functions;
@@ -246,7 +246,7 @@ class RedisNodeClientTest {
             await().atMost(SOON).pollInterval(QUARANTINE).until(() -> {
                 nodes.watchQuarantine(set, uids, _ -> Optional.empty(), login);
                 return nodes.withAdminAccess(set, login, it -> it.voting(uids))
-                        .equals(List.of(new SharedNodes.Outcome.Done<>(uids)));
+                        .equals(List.of(new MultiTenantNodes.Outcome.Done<>(uids)));
             });
         }
     }

@@ -4,7 +4,7 @@ import dev.holdfast.contract.ConditionMessage;
 import dev.holdfast.contract.ConditionMessage.Flag;
 import dev.holdfast.contract.PodContract;
 import dev.holdfast.crds.DistributedLockSpec;
-import dev.holdfast.crds.DistributedLockStatus.Turn;
+import dev.holdfast.crds.DistributedLockStatus.TermRecord;
 import dev.holdfast.operator.lock.handover.Revisions.PodRevision;
 import dev.holdfast.operator.lock.pods.LockHolders;
 import io.fabric8.kubernetes.api.model.ContainerState;
@@ -48,7 +48,7 @@ final class ContestedLock {
     private final Map<String, Pod> pods = new TreeMap<>();
     private final Map<String, PodRevision> revisions = new HashMap<>();
     private final Map<String, Instant> cordonChanges = new HashMap<>();
-    private final List<Turn> history = new ArrayList<>();
+    private final List<TermRecord> history = new ArrayList<>();
     private Instant now = Instant.parse("2026-01-01T00:00:00Z");
     private long token = 100;
 
@@ -132,9 +132,9 @@ final class ContestedLock {
                 .forEach(heldLease -> campaign(heldLease.pod().getMetadata().getName()));
         token++;
         history.replaceAll(term -> term.until() == null && Objects.equals(term.slot(), slot)
-                ? new Turn(term.pod(), slot, term.fencingToken(), term.since(), now.toString(), "Released", null)
+                ? new TermRecord(term.pod(), slot, term.fencingToken(), term.since(), now.toString(), "Released", null)
                 : term);
-        history.add(new Turn(pod, slot, token, now.toString(), null, null, null));
+        history.add(new TermRecord(pod, slot, token, now.toString(), null, null, null));
         annotate(pod, PodContract.fencingTokenAnnotation(NAME), token + " " + slot);
         return report(pod, PodContract.conditionType(NAME), true, "Held");
     }

@@ -4,7 +4,7 @@ import dev.holdfast.redlock.Acquisition.Holder;
 import dev.holdfast.redlock.Contender;
 import dev.holdfast.redlock.Lock;
 import dev.holdfast.redlock.Tick;
-import dev.holdfast.redlock.internal.protocol.Standing;
+import dev.holdfast.redlock.internal.protocol.CandidatePriority;
 import java.time.Duration;
 import java.util.stream.Stream;
 
@@ -17,8 +17,8 @@ interface Acquirer {
     /** Starts contending after this initial backoff. See {@link Contender#start(Duration)}. */
     void start(Duration initialBackoff);
 
-    /** Moves the waiter to the queue position of this priority and preference. See {@link InternalContender#stand}. */
-    void setPriority(Standing standing, int preference, boolean isRequestingLock);
+    /** Moves the waiter to the queue position of this priority and preference. See {@link InternalContender#setPriority}. */
+    void setPriority(CandidatePriority priority, int preference, boolean isRequestingLock);
 
     /** Stops contending. A lease that was acquired is released. */
     void withdraw();

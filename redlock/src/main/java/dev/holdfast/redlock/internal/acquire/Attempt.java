@@ -151,8 +151,8 @@ public final class Attempt {
         switch (reply) {
             case Reply.Granted granted -> {
                 recordAcknowledgement(node, sent, now);
-                wasPreviousReleaseUngraceful |= granted.dirty();
-                grantedTokens[node] = granted.number();
+                wasPreviousReleaseUngraceful |= granted.needsLockDelay();
+                grantedTokens[node] = granted.token();
                 votes[node] = Vote.GRANTED;
                 if (chosenFencingToken != 0) {
                     commitTokenOnNode(node);
@@ -168,13 +168,13 @@ public final class Attempt {
                 } else {
                     lockHeldRefusalCount++;
                     votes[node] = Vote.NOT_GRANTED;
-                    recordWatch.recordObservation(node, held.record(), held.number(), now);
+                    recordWatch.recordObservation(node, held.record(), held.maxToken(), now);
                 }
             }
             case Reply.NoVote(var reason) -> recordNodeFault(node, Vote.NOT_GRANTED, reason);
             case Reply.Unreachable(var reason) -> recordNodeFault(node, Vote.NO_RESPONSE, reason);
             case Reply.Overtaken _, Reply.Gone _, Reply.Stale _ -> votes[node] = Vote.NOT_GRANTED;
-            case Reply.Observed _, Reply.Listed _, Reply.Admitted _, Reply.Forgotten _ ->
+            case Reply.Observed _, Reply.Listed _, Reply.Admitted _, Reply.PossibleDataLoss _ ->
                 throw new IllegalStateException("not an answer to an acquisition: " + reply);
         }
     }

@@ -100,7 +100,7 @@ public final class ContenderContext {
         if (watch == null) {
             watch = new RecordWatch(engine.rules, engine.nodeCount());
         }
-        watch.recordObservation(node, seen.record(), seen.number(), engine.now());
+        watch.recordObservation(node, seen.record(), seen.maxToken(), engine.now());
         cacheWatchUnlessLockIsFree(slotName, watch);
     }
 

@@ -10,8 +10,8 @@ import dev.holdfast.redlock.LeaseEvent;
 import dev.holdfast.redlock.Lock;
 import dev.holdfast.redlock.Tick;
 import dev.holdfast.redlock.internal.lease.InternalLease;
-import dev.holdfast.redlock.internal.loop.Serial;
-import dev.holdfast.redlock.internal.protocol.Standing;
+import dev.holdfast.redlock.internal.loop.SerialExecutor;
+import dev.holdfast.redlock.internal.protocol.CandidatePriority;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.Executor;
@@ -62,7 +62,7 @@ public final class InternalContender implements Contender {
                         call,
                         0,
                         new AcquirerListener(),
-                        new Serial(environment, Long.MAX_VALUE),
+                        new SerialExecutor(environment, Long.MAX_VALUE),
                         callbacks);
     }
 
@@ -84,29 +84,30 @@ public final class InternalContender implements Contender {
 
     /**
      * Sets the contender's priority among the waiters of other processes, before or after {@link #start}. The default
-     * is {@link Standing#WORKS}. Has no effect on a contender that does not wait, or on a try-lock.
+     * is {@link CandidatePriority#WORKS}. Has no effect on a contender that does not wait, or on a try-lock.
      */
-    public void stand(Standing standing) {
-        stand(standing, 0);
+    public void setPriority(CandidatePriority priority) {
+        setPriority(priority, 0);
     }
 
     /**
-     * Sets the priority like {@link #stand(Standing)}, and a preference rank within it. A lower rank goes first.
+     * Sets the priority like {@link #setPriority(CandidatePriority)}, and a preference rank within it. A lower rank goes first.
      */
-    public void stand(Standing standing, int preference) {
-        stand(standing, preference, false);
+    public void setPriority(CandidatePriority priority, int preference) {
+        setPriority(priority, preference, false);
     }
 
     /**
-     * Sets the priority and the preference rank like {@link #stand(Standing, int)}, and can also tell the lock's holder
+     * Sets the priority and the preference rank like {@link #setPriority(CandidatePriority, int)}, and can also tell the lock's holder
      * that this contender's application is actively requesting the lock.
      *
      * @param isRequestingLock if true, {@code InternalRedlock.findRequestingWaiter} finds this contender. It is ignored unless
-     *     the priority is higher than {@link Standing#IDLE}
+     *     the priority is higher than {@link CandidatePriority#IDLE}
      */
-    public void stand(Standing standing, int preference, boolean isRequestingLock) {
+    public void setPriority(CandidatePriority priority, int preference, boolean isRequestingLock) {
         if (acquirer != null) {
-            acquirer.setPriority(standing, preference, isRequestingLock && standing.compareTo(Standing.IDLE) < 0);
+            acquirer.setPriority(
+                    priority, preference, isRequestingLock && priority.compareTo(CandidatePriority.IDLE) < 0);
         }
     }
 

@@ -13,7 +13,7 @@ import dev.holdfast.redlock.internal.lease.InternalLease;
 import dev.holdfast.redlock.internal.lease.LeaseRenewer;
 import dev.holdfast.redlock.internal.lease.LeaseState;
 import dev.holdfast.redlock.internal.loop.Engine;
-import dev.holdfast.redlock.internal.loop.Serial;
+import dev.holdfast.redlock.internal.loop.SerialExecutor;
 import dev.holdfast.redlock.internal.protocol.RecordWatch;
 import dev.holdfast.redlock.internal.store.SavedLease;
 import dev.holdfast.redlock.internal.store.SavedLeases.LoadedLease;
@@ -38,7 +38,7 @@ public final class LeaseResumption {
     private final Lock lock;
     private final int slot;
     private final Listener listener;
-    private final Serial listenerEvents;
+    private final SerialExecutor listenerEvents;
     private final Executor callbacks;
     private final Runnable onEngineClosed = this::onEngineClosed;
 
@@ -52,7 +52,7 @@ public final class LeaseResumption {
         this.lock = lock;
         this.slot = slot;
         this.listener = listener;
-        this.listenerEvents = new Serial(engine.environment, Long.MAX_VALUE);
+        this.listenerEvents = new SerialExecutor(engine.environment, Long.MAX_VALUE);
         this.callbacks = callbacks;
     }
 

@@ -9,13 +9,13 @@ import dev.holdfast.redlock.internal.loop.CongestionThrottle;
 import dev.holdfast.redlock.internal.loop.Engine;
 import dev.holdfast.redlock.internal.loop.RequestBatcher;
 import dev.holdfast.redlock.internal.loop.RequestBatcher.Batch;
+import dev.holdfast.redlock.internal.protocol.CandidatePriority;
 import dev.holdfast.redlock.internal.protocol.LeaseTiming;
 import dev.holdfast.redlock.internal.protocol.LockNode.Subscription;
 import dev.holdfast.redlock.internal.protocol.LockRecord;
 import dev.holdfast.redlock.internal.protocol.RecordWatch;
 import dev.holdfast.redlock.internal.protocol.Reply;
 import dev.holdfast.redlock.internal.protocol.Request;
-import dev.holdfast.redlock.internal.protocol.Standing;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.BitSet;
@@ -29,7 +29,7 @@ import org.jspecify.annotations.Nullable;
  * also polls every node periodically, in case a notification was lost, and learns its rank from the responses.
  *
  * <p>Waiters make their attempts in rank order, slightly staggered, so that a release causes one attempt instead of a
- * thundering herd. Waiters with a higher priority ({@link Standing}) rank first and get a head start. This class only
+ * thundering herd. Waiters with a higher priority ({@link CandidatePriority}) rank first and get a head start. This class only
  * decides when the waiter tries, so safety does not depend on it.
  *
  * <p>Two optimizations reduce the load. A waiter polls less often while it is notified of the holder's renewals, which
@@ -198,10 +198,10 @@ final class QueuedWaiter implements LocalWaitQueue.Waiter {
     }
 
     /** Changes the waiter's id, and with it its queue position. The waiter keeps its subscriptions and observations. */
-    void changePosition(String id, Standing standing, int newPreference) {
+    void changePosition(String id, CandidatePriority priority, int newPreference) {
         String before = waiterId;
-        headStartForPreferredWaitersNanos = standing.headStartForPreferredWaitersNanos(newPreference);
-        preferenceRank = Math.clamp(newPreference, 0, Standing.LAST_PREFERENCE);
+        headStartForPreferredWaitersNanos = priority.headStartForPreferredWaitersNanos(newPreference);
+        preferenceRank = Math.clamp(newPreference, 0, CandidatePriority.LAST_PREFERENCE);
         waiterId = id;
         if (isInRedisQueue) {
             contenderContext.removePoller(before);

@@ -15,11 +15,11 @@ import dev.holdfast.redlock.internal.lease.Claim;
 import dev.holdfast.redlock.internal.lease.ClaimRegistry;
 import dev.holdfast.redlock.internal.lease.InternalLease;
 import dev.holdfast.redlock.internal.loop.Engine;
-import dev.holdfast.redlock.internal.loop.Serial;
+import dev.holdfast.redlock.internal.loop.SerialExecutor;
+import dev.holdfast.redlock.internal.protocol.CandidatePriority;
 import dev.holdfast.redlock.internal.protocol.LeaseTiming;
 import dev.holdfast.redlock.internal.protocol.RecordWatch;
 import dev.holdfast.redlock.internal.protocol.Reply;
-import dev.holdfast.redlock.internal.protocol.Standing;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
@@ -94,7 +94,7 @@ final class SlotContender implements Acquirer {
     private final Listener listener;
 
     /** Delivers events to the listener in order. */
-    private final Serial listenerEvents;
+    private final SerialExecutor listenerEvents;
 
     private final Executor callbacks;
     private final Tick startedAt;
@@ -177,7 +177,7 @@ final class SlotContender implements Acquirer {
             LockCall call,
             int slot,
             Listener listener,
-            Serial listenerEvents,
+            SerialExecutor listenerEvents,
             Executor callbacks) {
         this.contenderContext = contenderContext;
         this.engine = contenderContext.engine;
@@ -227,15 +227,15 @@ final class SlotContender implements Acquirer {
     }
 
     @Override
-    public void setPriority(Standing standing, int preference, boolean isRequestingLock) {
+    public void setPriority(CandidatePriority priority, int preference, boolean isRequestingLock) {
         engine.run(() -> {
             if (timeoutNanos > 0 && waitPolicy.ordersQueueByPriority()) {
-                long queuePosition = standing.queuePosition(queueArrivalWallMicros, preference);
+                long queuePosition = priority.queuePosition(queueArrivalWallMicros, preference);
                 queuedWaiter.changePosition(
                         isRequestingLock
                                 ? claimRegistry.newWaiterIdWithAppRequestMarker(queuePosition)
                                 : claimRegistry.newWaiterId(queuePosition),
-                        standing,
+                        priority,
                         preference);
             }
         });
@@ -544,7 +544,7 @@ final class SlotContender implements Acquirer {
 
     private void onObserved(int node, Reply.Observed observed) {
         claimRegistry.releaseIfOwnStaleRecord(node, lock, slot, observed.record());
-        recordWatch.recordObservation(node, observed.record(), observed.number(), engine.now());
+        recordWatch.recordObservation(node, observed.record(), observed.maxToken(), engine.now());
         Optional<Holder> current = recordWatch.holder(startedAt);
         if (!current.equals(holder) && state != State.FINISHED && state != State.ACQUIRED) {
             holder = current;

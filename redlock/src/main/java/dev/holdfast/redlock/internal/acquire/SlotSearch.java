@@ -8,10 +8,10 @@ import dev.holdfast.redlock.LeaseEvent;
 import dev.holdfast.redlock.Lock;
 import dev.holdfast.redlock.Tick;
 import dev.holdfast.redlock.internal.loop.Engine;
-import dev.holdfast.redlock.internal.loop.Serial;
+import dev.holdfast.redlock.internal.loop.SerialExecutor;
+import dev.holdfast.redlock.internal.protocol.CandidatePriority;
 import dev.holdfast.redlock.internal.protocol.RecordWatch;
 import dev.holdfast.redlock.internal.protocol.Reply;
-import dev.holdfast.redlock.internal.protocol.Standing;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.BitSet;
@@ -56,8 +56,8 @@ final class SlotSearch implements Acquirer, SlotScanner.Reader, SlotWatchLimiter
     private final Engine engine;
     private final LockCall call;
     private final Listener listener;
-    private final Serial listenerEvents;
-    private final Serial slotEvents;
+    private final SerialExecutor listenerEvents;
+    private final SerialExecutor slotEvents;
     private final Executor callbacks;
     private final int firstSlot;
 
@@ -99,8 +99,8 @@ final class SlotSearch implements Acquirer, SlotScanner.Reader, SlotWatchLimiter
         this.call = call;
         this.listener = listener;
         this.callbacks = callbacks;
-        this.listenerEvents = new Serial(engine.environment, Long.MAX_VALUE);
-        this.slotEvents = new Serial(engine.environment, Long.MAX_VALUE);
+        this.listenerEvents = new SerialExecutor(engine.environment, Long.MAX_VALUE);
+        this.slotEvents = new SerialExecutor(engine.environment, Long.MAX_VALUE);
         this.firstSlot = (int) (engine.environment.random().nextDouble() * lock().holders());
     }
 
@@ -125,10 +125,10 @@ final class SlotSearch implements Acquirer, SlotScanner.Reader, SlotWatchLimiter
     }
 
     @Override
-    public void setPriority(Standing standing, int preference, boolean isRequestingLock) {
+    public void setPriority(CandidatePriority priority, int preference, boolean isRequestingLock) {
         engine.run(() -> {
-            yieldsToHigherPriorityWaiters = standing.headStartForPreferredWaitersNanos(preference) > 0;
-            applyPriority = contender -> contender.setPriority(standing, preference, isRequestingLock);
+            yieldsToHigherPriorityWaiters = priority.headStartForPreferredWaitersNanos(preference) > 0;
+            applyPriority = contender -> contender.setPriority(priority, preference, isRequestingLock);
             slots.forEach(slot -> applyPriority.accept(slot.contender));
         });
     }

@@ -3,8 +3,8 @@ package dev.holdfast.redlock.internal.admin;
 import static dev.holdfast.redlock.internal.admin.NodeCalls.command;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import dev.holdfast.redlock.internal.admin.LockCensus.ShownLease;
-import dev.holdfast.redlock.internal.admin.LockCensus.StoredLockState;
+import dev.holdfast.redlock.internal.admin.LockSnapshot.ObservedLease;
+import dev.holdfast.redlock.internal.admin.LockSnapshot.StoredLockState;
 import dev.holdfast.redlock.internal.redis.Handshake;
 import dev.holdfast.redlock.internal.redis.NodeConnection;
 import dev.holdfast.redlock.internal.redis.NodeKeys;
@@ -180,11 +180,11 @@ public final class LockEntries {
     }
 
     /** The lease of this slot that a quorum of Redis nodes has, if any. Its holder may have crashed. */
-    public Optional<ShownLease> lease(String uid, String lock, int slot) {
+    public Optional<ObservedLease> lease(String uid, String lock, int slot) {
         List<StoredLockState> stored = entriesOfSlot(uid, lock, slot)
                 .map(text -> new StoredLockState(text, List.of(), Set.of(), 0))
                 .toList();
-        return LockCensus.of(stored, quorumSize).lease();
+        return LockSnapshot.of(stored, quorumSize).lease();
     }
 
     /**

@@ -4,11 +4,11 @@ import dev.holdfast.redlock.NodeStatus;
 import dev.holdfast.redlock.NodeStatus.State;
 import dev.holdfast.redlock.SystemEnvironment;
 import dev.holdfast.redlock.Tick;
-import dev.holdfast.redlock.internal.protocol.ExternalNode.Look;
-import dev.holdfast.redlock.internal.protocol.ExternalNode.Sight;
+import dev.holdfast.redlock.internal.protocol.ExternalNode.Probe;
+import dev.holdfast.redlock.internal.protocol.ExternalNode.ProbeResult;
 import dev.holdfast.redlock.internal.protocol.FailureCause;
+import dev.holdfast.redlock.internal.protocol.ProbeResults;
 import dev.holdfast.redlock.internal.protocol.Reply;
-import dev.holdfast.redlock.internal.protocol.Sights;
 import dev.holdfast.redlock.internal.redis.ExternalNodeProbe;
 import dev.holdfast.redlock.internal.redis.Failures;
 import dev.holdfast.redlock.internal.redis.Failures.Failure;
@@ -54,46 +54,47 @@ public final class NodeInspector {
     }
 
     private static List<NodeInspection> inspectExternal(NodeSet set, Optional<NodeResolver> resolver) {
-        List<ProbeResult> probes = NodeCalls.fanOut(
+        List<Outcome> probes = NodeCalls.fanOut(
                 set,
                 INSPECTION_TIMEOUT,
                 node -> probe(set, resolver, node),
-                (_, reason) -> new ProbeResult(Sight.without(new Reply.Unreachable(reason)), Optional.empty()));
-        Sights sights = new Sights(probes.stream().map(ProbeResult::sight).toList());
+                (_, reason) -> new Outcome(ProbeResult.without(new Reply.Unreachable(reason)), Optional.empty()));
+        ProbeResults probeResults =
+                new ProbeResults(probes.stream().map(Outcome::result).toList());
         return IntStream.range(0, probes.size())
                 .mapToObj(node -> {
-                    ProbeResult probeResult = probes.get(node);
-                    String objection = sights.objection(node);
-                    State state = probeResult.sight.status() instanceof Reply.Unreachable
+                    Outcome outcome = probes.get(node);
+                    String objection = probeResults.objection(node);
+                    State state = outcome.result.status() instanceof Reply.Unreachable
                             ? State.UNREACHABLE
                             : objection.isEmpty() ? State.VOTING : State.QUARANTINED;
                     return toInspection(
                             set,
                             node,
                             state,
-                            new Failure(objection, probeResult.cause.or(() -> sights.failureCause(node))));
+                            new Failure(objection, outcome.cause.or(() -> probeResults.failureCause(node))));
                 })
                 .toList();
     }
 
-    private record ProbeResult(Sight sight, Optional<FailureCause> cause) {}
+    private record Outcome(ProbeResult result, Optional<FailureCause> cause) {}
 
     /** Probes an external node over several connections, because each connection may reach a different server. */
-    private static ProbeResult probe(NodeSet set, Optional<NodeResolver> resolver, int node) {
-        List<String> nobody = Collections.nCopies(set.nodes().size(), Look.NOBODY);
-        Look look = new Look(UUID.randomUUID().toString(), true, nobody, 0, "", List.of());
+    private static Outcome probe(NodeSet set, Optional<NodeResolver> resolver, int node) {
+        List<String> nobody = Collections.nCopies(set.nodes().size(), Probe.NOBODY);
+        Probe probe = new Probe(UUID.randomUUID().toString(), true, nobody, 0, "", List.of());
         SystemEnvironment environment = new SystemEnvironment();
         Tick began = environment.now();
         try (ExternalNodeProbe externalNodeProbe = new ExternalNodeProbe(set, resolver, node, environment)) {
-            ProbeResult first = new ProbeResult(externalNodeProbe.probe(look), externalNodeProbe.failureCause());
-            for (int i = 1; i < MAX_PROBES && !first.sight.run().isEmpty(); i++) {
+            Outcome first = new Outcome(externalNodeProbe.probe(probe), externalNodeProbe.failureCause());
+            for (int i = 1; i < MAX_PROBES && !first.result.run().isEmpty(); i++) {
                 if (environment.now().mostSince(began) > PROBE_TIME_BUDGET.toNanos()) {
                     break;
                 }
-                String run = externalNodeProbe.probe(look).run();
-                if (!run.isEmpty() && !run.equals(first.sight.run())) {
-                    return new ProbeResult(
-                            Sight.without(new Reply.NoVote(Sights.SEVERAL_SERVERS)),
+                String run = externalNodeProbe.probe(probe).run();
+                if (!run.isEmpty() && !run.equals(first.result.run())) {
+                    return new Outcome(
+                            ProbeResult.without(new Reply.NoVote(ProbeResults.SEVERAL_SERVERS)),
                             Optional.of(FailureCause.SEVERAL_SERVERS));
                 }
             }

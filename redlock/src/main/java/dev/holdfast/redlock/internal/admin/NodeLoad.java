@@ -22,7 +22,7 @@ import redis.clients.jedis.CommandArguments;
 import redis.clients.jedis.Protocol.Command;
 
 /**
- * Monitors the memory and the connections of {@link SharedNodes}. It finds the node sets and users that use too much,
+ * Monitors the memory and the connections of {@link MultiTenantNodes}. It finds the node sets and users that use too much,
  * and limits them to keep room for the others. It keeps its connections open, because a Redis node that has reached
  * {@code maxclients} refuses the operator too. Only one thread at a time may call {@link #check}.
  */

@@ -50,7 +50,7 @@ public final class SharedQuarantine implements AutoCloseable {
     private static final long RECONNECT_BACKOFF_NANOS = Duration.ofSeconds(1).toNanos();
 
     private final NodeSet nodes;
-    private final SharedNodes sharedNodes;
+    private final MultiTenantNodes sharedNodes;
     private final Environment environment = new SystemEnvironment();
     private final List<SharedConnection> nodeConnections;
     private final Map<String, InternalRedlock> enginesByUid = new HashMap<>();
@@ -96,7 +96,7 @@ public final class SharedQuarantine implements AutoCloseable {
     public SharedQuarantine(NodeSet nodes, Optional<NodeResolver> resolver, IntConsumer onClockRecoveries) {
         this.nodes = nodes;
         this.wallClockTokenFallbackListener = onClockRecoveries;
-        this.sharedNodes = new SharedNodes(nodes, resolver);
+        this.sharedNodes = new MultiTenantNodes(nodes, resolver);
         this.nodeConnections = IntStream.range(0, nodes.nodes().size())
                 .mapToObj(SharedConnection::new)
                 .toList();

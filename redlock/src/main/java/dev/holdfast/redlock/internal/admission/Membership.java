@@ -5,17 +5,17 @@ import dev.holdfast.redlock.Redlock;
 import dev.holdfast.redlock.Tick;
 import dev.holdfast.redlock.internal.loop.Engine;
 import dev.holdfast.redlock.internal.protocol.ExternalNode.Change;
-import dev.holdfast.redlock.internal.protocol.ExternalNode.Look;
-import dev.holdfast.redlock.internal.protocol.ExternalNode.Sight;
+import dev.holdfast.redlock.internal.protocol.ExternalNode.Probe;
+import dev.holdfast.redlock.internal.protocol.ExternalNode.ProbeResult;
 import dev.holdfast.redlock.internal.protocol.ExternalNode.Voter;
 import dev.holdfast.redlock.internal.protocol.ExternalServerTracker;
 import dev.holdfast.redlock.internal.protocol.LruMap;
 import dev.holdfast.redlock.internal.protocol.Members;
 import dev.holdfast.redlock.internal.protocol.Members.Member;
+import dev.holdfast.redlock.internal.protocol.ProbeResults;
 import dev.holdfast.redlock.internal.protocol.Reply;
 import dev.holdfast.redlock.internal.protocol.Request;
 import dev.holdfast.redlock.internal.protocol.SafetyRules;
-import dev.holdfast.redlock.internal.protocol.Sights;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
@@ -70,7 +70,7 @@ public final class Membership {
     /**
      * Creates the membership protocol of one engine.
      *
-     * @param clusters see {@link Look#clusters}
+     * @param clusters see {@link Probe#clusters}
      * @param probeNow triggers an immediate probe of the node with the given index
      */
     Membership(
@@ -112,26 +112,26 @@ public final class Membership {
      * servers do not list it as a member, the status is {@link Reply.NoVote}.
      */
     void probe(int node, String nonce, Consumer<Reply> onStatus) {
-        Sights before = externalServerTracker.probeResults();
+        ProbeResults before = externalServerTracker.probeResults();
         Tick sent = engine.now();
         long inUseMillis = probeIntervalNanos(NodeStatus.State.VOTING) * 5 / 2 / 1_000_000;
-        Look look = new Look(
+        Probe probe = new Probe(
                 nonce,
                 externalServerTracker.needsNewConnection(node, sent),
                 before.generationsOfReachedServers(),
                 inUseMillis,
                 reachedServersFingerprint(),
                 clusters);
-        engine.probe(node, look, sight -> {
+        engine.probe(node, probe, probeResult -> {
             NodeState nodeState = nodeStates.get(node);
             nodeState.lastProbeSentAt = sent;
-            nodeState.serversFingerprintOfLastProbe = look.signature();
+            nodeState.serversFingerprintOfLastProbe = probe.signature();
             nodeState.membershipEpochBeforeProbe =
-                    before.latestMembers().memberAt(node).turn();
-            Sights earlier = externalServerTracker.probeResults();
-            externalServerTracker.recordProbeResult(node, look.afresh(), sent, sight);
+                    before.latestMembers().memberAt(node).epoch();
+            ProbeResults earlier = externalServerTracker.probeResults();
+            externalServerTracker.recordProbeResult(node, probe.afresh(), sent, probeResult);
             externalServerTracker.runDeferredRequests(node);
-            Sights updated = externalServerTracker.probeResults();
+            ProbeResults updated = externalServerTracker.probeResults();
             otherNodes(node)
                     .filter(other -> updated.voterWithDisputedMembership(other).isPresent()
                             && earlier.voterWithDisputedMembership(other).isEmpty())
@@ -159,13 +159,13 @@ public final class Membership {
      *       because one of them may only have been restarting with its data.
      * </ul>
      */
-    private void confirmOrExpelDisputedServer(Voter server, Sights sights) {
-        long disputedFor = engine.now().leastSince(nodeStates.get(server.place()).membershipDisputeStartedAt);
-        if (sights.isMembershipConfirmed(server)) {
-            recordMemberOnServers(server.place(), server.member(), sights);
-        } else if (sights.isMembershipRejected(server)
+    private void confirmOrExpelDisputedServer(Voter server, ProbeResults probeResults) {
+        long disputedFor = engine.now().leastSince(nodeStates.get(server.nodeIndex()).membershipDisputeStartedAt);
+        if (probeResults.isMembershipConfirmed(server)) {
+            recordMemberOnServers(server.nodeIndex(), server.member(), probeResults);
+        } else if (probeResults.isMembershipRejected(server)
                 && disputedFor > probeIntervalNanos(NodeStatus.State.VOTING) * 3 / 2) {
-            applyChangeAndProbe(server.place(), new Change.Expel(server.generation()));
+            applyChangeAndProbe(server.nodeIndex(), new Change.Expel(server.generation()));
         }
     }
 
@@ -201,26 +201,30 @@ public final class Membership {
     record JoinProgress(String reason, boolean joinsWithWallClockTokenFloor) {}
 
     /** Takes the next step towards letting a new server vote. A server that has lost its data counts as new. */
-    JoinProgress advanceJoinOfNewServer(int node, Reply.Forgotten loss) {
-        Sights sights = externalServerTracker.probeResults();
-        updateBootstrapAgreement(sights);
-        Optional<JoiningServer> candidate =
-                sights.isInUseByAnotherServer(node) ? Optional.empty() : findOrCreateJoiningServer(node, loss, sights);
+    JoinProgress advanceJoinOfNewServer(int node, Reply.PossibleDataLoss loss) {
+        ProbeResults probeResults = externalServerTracker.probeResults();
+        updateBootstrapAgreement(probeResults);
+        Optional<JoiningServer> candidate = probeResults.isInUseByAnotherServer(node)
+                ? Optional.empty()
+                : findOrCreateJoiningServer(node, loss, probeResults);
         boolean byClock = false;
         if (candidate.isPresent()) {
             Member member = candidate.get().member;
-            recordMemberOnServers(node, member, sights);
-            boolean isRecorded = hasBeenListedAsMemberForFullQuarantine(node, candidate.get(), sights);
-            byClock = !isRecorded && rules.mayRestartTokensFromWallClock() && hasAgreementOutlastedQuarantine(sights);
+            recordMemberOnServers(node, member, probeResults);
+            boolean isRecorded = hasBeenListedAsMemberForFullQuarantine(node, candidate.get(), probeResults);
+            byClock = !isRecorded
+                    && rules.mayRestartTokensFromWallClock()
+                    && hasAgreementOutlastedQuarantine(probeResults);
             if ((isRecorded || byClock)
-                    && sights.probeResultAt(node).members().memberAt(node).equals(member)) {
-                grantVotingRights(node, loss, sights);
+                    && probeResults.probeResultAt(node).members().memberAt(node).equals(member)) {
+                grantVotingRights(node, loss, probeResults);
             }
         }
-        return new JoinProgress(noVoteReason(node, sights), byClock && !sights.hasEnoughVotersToReplaceServer());
+        return new JoinProgress(
+                noVoteReason(node, probeResults), byClock && !probeResults.hasEnoughVotersToReplaceServer());
     }
 
-    private String noVoteReason(int node, Sights observations) {
+    private String noVoteReason(int node, ProbeResults observations) {
         List<String> missing = clusters.stream()
                 .skip(1)
                 .filter(cluster -> !hasClusterConfirmedSameServers(cluster, observations))
@@ -237,21 +241,27 @@ public final class Membership {
      * servers' member lists. Empty if those lists already name another server that may have joined at this index after
      * the last probe was sent, because the probed server may no longer be at the address.
      */
-    private Optional<JoiningServer> findOrCreateJoiningServer(int node, Reply.Forgotten loss, Sights sights) {
+    private Optional<JoiningServer> findOrCreateJoiningServer(
+            int node, Reply.PossibleDataLoss loss, ProbeResults probeResults) {
         NodeState nodeState = nodeStates.get(node);
-        Member member = sights.latestMembers().memberAt(node);
-        if (!member.generation().equals(loss.nonce()) || !sights.hasNoRivalMemberInSameEpoch(node, member)) {
-            if (member.turn()
+        Member member = probeResults.latestMembers().memberAt(node);
+        if (!member.generation().equals(loss.nonce()) || !probeResults.hasNoRivalMemberInSameEpoch(node, member)) {
+            if (member.epoch()
                     > Math.max(
                             nodeState.membershipEpochBeforeProbe,
-                            sights.probeResultAt(node).members().memberAt(node).turn())) {
+                            probeResults
+                                    .probeResultAt(node)
+                                    .members()
+                                    .memberAt(node)
+                                    .epoch())) {
                 return Optional.empty();
             }
             // The new member needs a greater epoch (the version number of a node index's member) than all earlier ones.
             // With too few voters, the latest epoch may be known only to a server that has left, and that could return
             // and dispute the new member. In that case use the wall clock in seconds, which exceeds that epoch.
-            long clock = sights.hasEnoughVotersToReplaceServer() ? 0 : engine.environment.wallMicros() / 1_000_000;
-            member = new Member(Math.max(member.turn() + 1, clock), loss.nonce());
+            long clock =
+                    probeResults.hasEnoughVotersToReplaceServer() ? 0 : engine.environment.wallMicros() / 1_000_000;
+            member = new Member(Math.max(member.epoch() + 1, clock), loss.nonce());
         }
         JoiningServer known = nodeState.joiningServer;
         if (known == null || !known.member.equals(member)) {
@@ -264,13 +274,13 @@ public final class Membership {
      * Writes {@code member} into the member list of each responding Redis server, as the server that belongs at this
      * node index. Skips a list whose entry for that index already has the same or a later epoch (version number).
      */
-    private void recordMemberOnServers(int nodeIndex, Member member, Sights sights) {
+    private void recordMemberOnServers(int nodeIndex, Member member, ProbeResults probeResults) {
         for (int node = 0; node < nodeStates.size(); node++) {
-            Sight sight = sights.probeResultAt(node);
-            if (!sight.generation().isEmpty()
-                    && sight.members().memberAt(nodeIndex).turn() < member.turn()) {
+            ProbeResult probeResult = probeResults.probeResultAt(node);
+            if (!probeResult.generation().isEmpty()
+                    && probeResult.members().memberAt(nodeIndex).epoch() < member.epoch()) {
                 applyChangeAndProbe(
-                        node, new Change.Enter(nodeIndex, sight.members().memberAt(nodeIndex), member));
+                        node, new Change.Enter(nodeIndex, probeResult.members().memberAt(nodeIndex), member));
             }
         }
     }
@@ -279,10 +289,12 @@ public final class Membership {
      * Whether enough voting servers have listed the new server as a member for a whole quarantine. If a voter loses its
      * data, the time for which it has listed the server starts again from zero.
      */
-    private boolean hasBeenListedAsMemberForFullQuarantine(int node, JoiningServer joiningServer, Sights sights) {
+    private boolean hasBeenListedAsMemberForFullQuarantine(
+            int node, JoiningServer joiningServer, ProbeResults probeResults) {
         Map<Integer, Tick> recorders = new HashMap<>();
         otherNodes(node)
-                .forEach(other -> sights.acceptedVoter(other)
+                .forEach(other -> probeResults
+                        .acceptedVoter(other)
                         .filter(voter -> voter.members().memberAt(node).equals(joiningServer.member))
                         .map(Voter::generation)
                         .ifPresent(generation -> recorders.put(
@@ -308,15 +320,15 @@ public final class Membership {
      * The quarantine of a new node set counts from that time. An unanswered probe does not reset the time: the epochs
      * (version numbers) in the member lists never decrease, so a list cannot change and change back unnoticed.
      */
-    private void updateBootstrapAgreement(Sights sights) {
+    private void updateBootstrapAgreement(ProbeResults probeResults) {
         boolean isAnyRefused =
-                allNodes().anyMatch(node -> sights.probeResultAt(node).status() instanceof Reply.NoVote);
-        if (doAllServersAndClustersAgree(sights)) {
+                allNodes().anyMatch(node -> probeResults.probeResultAt(node).status() instanceof Reply.NoVote);
+        if (doAllServersAndClustersAgree(probeResults)) {
             if (bootstrapAgreement == null
-                    || !bootstrapAgreement.members.equals(sights.latestMembers())
+                    || !bootstrapAgreement.members.equals(probeResults.latestMembers())
                     || !bootstrapAgreement.hasServersFingerprint(reachedServersFingerprint())) {
                 bootstrapAgreement =
-                        new BootstrapAgreement(sights.latestMembers(), reachedServersFingerprint(), engine.now());
+                        new BootstrapAgreement(probeResults.latestMembers(), reachedServersFingerprint(), engine.now());
             }
         } else if (isAnyRefused
                 || (bootstrapAgreement != null
@@ -326,26 +338,26 @@ public final class Membership {
         }
     }
 
-    private boolean doAllServersAndClustersAgree(Sights sights) {
+    private boolean doAllServersAndClustersAgree(ProbeResults probeResults) {
         int confirmedClusterCount = (int) clusters.stream()
-                .filter(cluster -> hasClusterConfirmedSameServers(cluster, sights))
+                .filter(cluster -> hasClusterConfirmedSameServers(cluster, probeResults))
                 .count();
-        return sights.doAllServersAgreeOnMembers()
+        return probeResults.doAllServersAgreeOnMembers()
                 && rules.haveAllClustersConfirmed(confirmedClusterCount, clusters.size());
     }
 
-    private boolean hasClusterConfirmedSameServers(String cluster, Sights sights) {
+    private boolean hasClusterConfirmedSameServers(String cluster, ProbeResults probeResults) {
         String signature = reachedServersFingerprint();
         return allNodes()
                 .allMatch(node ->
                         nodeStates.get(node).serversFingerprintOfLastProbe.equals(signature)
-                                && sights.probeResultAt(node).signed().contains(cluster));
+                                && probeResults.probeResultAt(node).signed().contains(cluster));
     }
 
-    private boolean hasAgreementOutlastedQuarantine(Sights sights) {
+    private boolean hasAgreementOutlastedQuarantine(ProbeResults probeResults) {
         BootstrapAgreement agreed = bootstrapAgreement;
         return agreed != null
-                && doAllServersAndClustersAgree(sights)
+                && doAllServersAndClustersAgree(probeResults)
                 && countNodesProbedAfterQuarantine(
                                 agreed.since,
                                 rules.bootstrapQuarantineNanos(maxLeaseNanos),
@@ -371,9 +383,9 @@ public final class Membership {
         return after;
     }
 
-    private void grantVotingRights(int node, Reply.Forgotten loss, Sights sights) {
+    private void grantVotingRights(int node, Reply.PossibleDataLoss loss, ProbeResults probeResults) {
         long read = allNodes()
-                .mapToLong(each -> sights.probeResultAt(each).greatestToken())
+                .mapToLong(each -> probeResults.probeResultAt(each).greatestToken())
                 .max()
                 .orElse(0);
         long floor = rules.tokenFloor(read, loss.max(), engine.environment.wallMicros());
@@ -381,7 +393,10 @@ public final class Membership {
                 new Request.Admit(loss.run(), loss.nonce(), floor, engine.maxLeaseDuration.toMillis(), loss.durable());
         applyChangeAndProbe(
                 node,
-                new Change.Admit(admit, sights.probeResultAt(node).members(), sights.membersForNewServerToInherit()));
+                new Change.Admit(
+                        admit,
+                        probeResults.probeResultAt(node).members(),
+                        probeResults.membersForNewServerToInherit()));
     }
 
     /** The state of one node index: its last probe, and the new server there that is waiting to be allowed to vote. */

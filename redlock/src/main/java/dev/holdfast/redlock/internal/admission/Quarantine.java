@@ -6,7 +6,7 @@ import dev.holdfast.redlock.NodeStatus.State;
 import dev.holdfast.redlock.Redlock;
 import dev.holdfast.redlock.Tick;
 import dev.holdfast.redlock.internal.loop.Engine;
-import dev.holdfast.redlock.internal.loop.Serial;
+import dev.holdfast.redlock.internal.loop.SerialExecutor;
 import dev.holdfast.redlock.internal.protocol.FailureCause;
 import dev.holdfast.redlock.internal.protocol.Reply;
 import dev.holdfast.redlock.internal.protocol.Request;
@@ -81,7 +81,7 @@ public final class Quarantine {
     private final Optional<Membership> externalNodeMembership;
     private final IntConsumer onNodeStartedVoting;
     private final List<Consumer<List<NodeStatus>>> observers = new ArrayList<>(1);
-    private final Serial observerEvents;
+    private final SerialExecutor observerEvents;
 
     /**
      * A random factor for the poll intervals. It is the same for all nodes, so that their polls need one wake-up, and
@@ -109,7 +109,7 @@ public final class Quarantine {
         this.externalNodeMembership = engine.externalServerTracker.map(externalServerTracker ->
                 new Membership(engine, externalServerTracker, clusters, this::requestStatusNow));
         this.onNodeStartedVoting = onNodeStartedVoting;
-        this.observerEvents = new Serial(engine.environment, Long.MAX_VALUE);
+        this.observerEvents = new SerialExecutor(engine.environment, Long.MAX_VALUE);
         this.rules = engine.rules;
         this.environment = engine.environment;
         this.jitterFactor = 0.875 + environment.random().nextDouble() / 4;
@@ -226,7 +226,7 @@ public final class Quarantine {
                 node.recovery = null;
                 node.rememberDataGeneration(admitted.generation(), admitted.max());
             }
-            case Reply.Forgotten forgotten -> advanceDataLossRecovery(node, forgotten);
+            case Reply.PossibleDataLoss forgotten -> advanceDataLossRecovery(node, forgotten);
             case Reply.NoVote(var reason) -> node.setState(State.QUARANTINED, reason);
             case Reply.Unreachable(var reason) -> node.setState(State.UNREACHABLE, reason);
             default -> throw new IllegalStateException("not an answer to a status request: " + reply);
@@ -248,7 +248,7 @@ public final class Quarantine {
     }
 
     /** Takes the next step towards letting a node vote again after it has reported a restart or a data loss. */
-    private void advanceDataLossRecovery(TrackedNode node, Reply.Forgotten dataLoss) {
+    private void advanceDataLossRecovery(TrackedNode node, Reply.PossibleDataLoss dataLoss) {
         if (rules.maySkipQuarantine(node.lastSeenDataGeneration, dataLoss)) {
             node.setState(State.QUARANTINED, "restarted with its data; votes again soon");
             String generation = node.lastSeenDataGeneration == null ? "" : node.lastSeenDataGeneration.generation();
@@ -307,7 +307,7 @@ public final class Quarantine {
     private void onGreatestTokenReply(TrackedNode node, DataLossRecovery recovery, TrackedNode other, Reply reply) {
         if (reply instanceof Reply.Admitted admitted) {
             recovery.greatestTokenByNode.merge(other.index, admitted.max(), Math::max);
-        } else if (reply instanceof Reply.Forgotten dataLoss
+        } else if (reply instanceof Reply.PossibleDataLoss dataLoss
                 && !rules.maySkipQuarantine(other.lastSeenDataGeneration, dataLoss)) {
             recovery.otherNodesWithDataLossCount++;
         }
@@ -341,7 +341,7 @@ public final class Quarantine {
                 .mapToLong(Long::longValue)
                 .max()
                 .orElse(0);
-        Reply.Forgotten dataLoss = recovery.dataLoss;
+        Reply.PossibleDataLoss dataLoss = recovery.dataLoss;
         long floor = rules.tokenFloor(read, dataLoss.max(), environment.wallMicros() + tokenFloorLeadMicros);
         long longest = engine.maxLeaseDuration.toMillis();
         engine.send(
@@ -417,14 +417,14 @@ public final class Quarantine {
 
     /** The recovery from one data loss of a node: its quarantine timer, and the tokens read from the other nodes. */
     private static final class DataLossRecovery {
-        private final Reply.Forgotten dataLoss;
+        private final Reply.PossibleDataLoss dataLoss;
         private final QuarantineTimer quarantineTimer;
         private final Map<Integer, Long> greatestTokenByNode = new HashMap<>();
         private boolean isReadingTokensOfOtherNodes;
         private int pendingReplies;
         private int otherNodesWithDataLossCount;
 
-        DataLossRecovery(Reply.Forgotten dataLoss, QuarantineTimer timer) {
+        DataLossRecovery(Reply.PossibleDataLoss dataLoss, QuarantineTimer timer) {
             this.dataLoss = dataLoss;
             this.quarantineTimer = timer;
         }

@@ -24,7 +24,7 @@ public interface ActiveTerm {
 
     /**
      * Records which worker does the work of this term, and saves its id with the lease. A hand-over that waits for the
-     * worker (see {@link #prolong}) then expects the worker to resign. A worker that has not resigned by the end of
+     * worker (see {@link #extendValidity}) then expects the worker to resign. A worker that has not resigned by the end of
      * that wait may still be running, so the next holder waits for {@code lockDelay}.
      *
      * @param worker up to 64 letters, digits, hyphens and underscores
@@ -59,7 +59,7 @@ public interface ActiveTerm {
      *   <li>For a shard: the pod has not renewed its roster entry in Redis for a whole lease.
      * </ul>
      */
-    Duration prolong();
+    Duration extendValidity();
 
     /** How long the hand-over has lasted; zero if none has begun. */
     Duration handOverDuration();
@@ -68,7 +68,7 @@ public interface ActiveTerm {
      * Keeps a hand-over from releasing the lock for one lease duration from now, so that the worker (the process that
      * does this term's work) has time to stop. The granted validity is not enough for that, because one step of the
      * work may block for longer. The reservation is saved with the lease, but does not outlast the hand-over timeout.
-     * It has no effect in the cases in which {@link #prolong} does not extend the validity.
+     * It has no effect in the cases in which {@link #extendValidity} does not extend the validity.
      */
     void reserveForWorker();
 

@@ -43,10 +43,10 @@ record ActiveTermHandle(ElectionState state, Term term) implements ActiveTerm {
     }
 
     @Override
-    public Duration prolong() {
+    public Duration extendValidity() {
         if (term.requestedEndReason().isPresent() && state.mayExtendValidityInHandOver(term)) {
             Duration left = state.remainingHandOverTime(term);
-            term.lease.prolong(
+            term.lease.extendValidity(
                     left.compareTo(Term.DEFAULT_MAX_GRANTED_VALIDITY) < 0 ? left : Term.DEFAULT_MAX_GRANTED_VALIDITY);
         }
         return promise();

@@ -4,7 +4,7 @@ import dev.holdfast.redlock.Contender;
 import dev.holdfast.redlock.Tick;
 import dev.holdfast.redlock.internal.InternalRedlock;
 import dev.holdfast.redlock.internal.acquire.InternalContender;
-import dev.holdfast.redlock.internal.protocol.Standing;
+import dev.holdfast.redlock.internal.protocol.CandidatePriority;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
@@ -21,7 +21,7 @@ public final class ElectionCandidacy {
 
     private final InternalRedlock redlock;
     private final ElectionDriver driver;
-    private volatile Standing priority = Standing.WORKS;
+    private volatile CandidatePriority priority = CandidatePriority.WORKS;
     private boolean applicationWantsLock;
     private int preferenceRank;
     private Duration campaignBackoff = Duration.ZERO;
@@ -42,7 +42,7 @@ public final class ElectionCandidacy {
         this.backoffStartedAt = redlock.now();
     }
 
-    Standing priority() {
+    CandidatePriority priority() {
         return priority;
     }
 
@@ -50,7 +50,7 @@ public final class ElectionCandidacy {
         return isInLongBackoff;
     }
 
-    void setPriority(Standing newPriority, boolean isRequesting) {
+    void setPriority(CandidatePriority newPriority, boolean isRequesting) {
         if (priority != newPriority || applicationWantsLock != isRequesting) {
             priority = newPriority;
             applicationWantsLock = isRequesting;
@@ -107,7 +107,7 @@ public final class ElectionCandidacy {
      * it for a better candidate.
      */
     void startWatching(InternalContender contender) {
-        contender.stand(Standing.LEAVING, preferenceRank);
+        contender.setPriority(CandidatePriority.LEAVING, preferenceRank);
         contender.start(Contender.FOREVER);
     }
 
@@ -124,8 +124,8 @@ public final class ElectionCandidacy {
      */
     private void applyPriority() {
         if (campaigningContender != null) {
-            campaigningContender.stand(
-                    isInLongBackoff ? Standing.LEAVING : priority, preferenceRank, applicationWantsLock);
+            campaigningContender.setPriority(
+                    isInLongBackoff ? CandidatePriority.LEAVING : priority, preferenceRank, applicationWantsLock);
         }
     }
 }

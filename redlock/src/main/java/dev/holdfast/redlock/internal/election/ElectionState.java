@@ -23,7 +23,7 @@ import dev.holdfast.redlock.internal.election.ElectionPhase.Releasing;
 import dev.holdfast.redlock.internal.election.ElectionPhase.Stopped;
 import dev.holdfast.redlock.internal.election.ElectionPhase.Watching;
 import dev.holdfast.redlock.internal.lease.InternalLease;
-import dev.holdfast.redlock.internal.protocol.Standing;
+import dev.holdfast.redlock.internal.protocol.CandidatePriority;
 import dev.holdfast.redlock.internal.store.SavedLeases;
 import java.time.Duration;
 import java.util.Collections;
@@ -377,8 +377,8 @@ public class ElectionState {
     }
 
     void yieldToHigherPriority() {
-        Standing own = candidacy.priority();
-        if (phase instanceof Leading(var term) && own != Standing.WORKS) {
+        CandidatePriority own = candidacy.priority();
+        if (phase instanceof Leading(var term) && own != CandidatePriority.WORKS) {
             redlock.isBetterWaiting(lock, term.lease.slot(), own)
                     .thenAccept(isWaiting -> driver.submit(() -> {
                         if (isWaiting && phase.term() == term && candidacy.priority() == own) {

@@ -12,8 +12,8 @@ import dev.holdfast.redlock.election.Leadership;
 import dev.holdfast.redlock.internal.InternalRedlock;
 import dev.holdfast.redlock.internal.acquire.InternalContender;
 import dev.holdfast.redlock.internal.lease.InternalLease;
+import dev.holdfast.redlock.internal.protocol.CandidatePriority;
 import dev.holdfast.redlock.internal.protocol.FailureCause;
-import dev.holdfast.redlock.internal.protocol.Standing;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
@@ -300,24 +300,24 @@ public final class InternalElection implements AutoCloseable {
 
     /**
      * Sets this process's priority among the candidates. Candidates with a higher priority go first. The initial
-     * priority is {@link Standing#WORKS}.
+     * priority is {@link CandidatePriority#WORKS}.
      */
-    public void stand(Standing priority) {
-        stand(priority, false);
+    public void setPriority(CandidatePriority priority) {
+        setPriority(priority, false);
     }
 
     /**
-     * Sets this process's priority like {@link #stand(Standing)}, and whether its application is requesting the lock.
+     * Sets this process's priority like {@link #setPriority(CandidatePriority)}, and whether its application is requesting the lock.
      *
      * @param isAsking whether the application is waiting for the lock. The holder can then find this process with
      *     {@link #findRequestingWaiter}
      */
-    public void stand(Standing priority, boolean isAsking) {
+    public void setPriority(CandidatePriority priority, boolean isAsking) {
         driver.submit(() -> state.candidacy.setPriority(priority, isAsking));
     }
 
     /**
-     * Sets this process's preference rank among the candidates of the same priority ({@link Standing}). Lower ranks go
+     * Sets this process's preference rank among the candidates of the same priority ({@link CandidatePriority}). Lower ranks go
      * first, and the initial rank is 0.
      */
     public void prefer(int rank) {
@@ -333,7 +333,7 @@ public final class InternalElection implements AutoCloseable {
     }
 
     /**
-     * Sets a check for extending the validity during a shard's hand-over. {@link ActiveTerm#prolong} extends it only
+     * Sets a check for extending the validity during a shard's hand-over. {@link ActiveTerm#extendValidity} extends it only
      * while the check passes.
      */
     public void setValidityExtensionGuard(Predicate<InternalLease> guard) {
@@ -393,9 +393,9 @@ public final class InternalElection implements AutoCloseable {
     }
 
     /**
-     * This process's priority. A call of {@link #stand} shows here only after the election has processed it.
+     * This process's priority. A call of {@link #setPriority} shows here only after the election has processed it.
      */
-    public Standing standing() {
+    public CandidatePriority priority() {
         return state.candidacy.priority();
     }
 
@@ -410,14 +410,14 @@ public final class InternalElection implements AutoCloseable {
     /**
      * Yields the lock: begins a hand-over if this process leads and a candidate with a higher priority is waiting now.
      */
-    public void giveWay() {
+    public void yieldToHigherPriority() {
         driver.submit(state::yieldToHigherPriority);
     }
 
     /**
      * Whether this process leads and a candidate with a higher priority than the given one is waiting.
      */
-    public CompletableFuture<Boolean> isBetterWaiting(Standing than) {
+    public CompletableFuture<Boolean> isBetterWaiting(CandidatePriority than) {
         Term term = state.phase().term();
         return term != null
                 ? redlock.isBetterWaiting(state.lock(), term.lease.slot(), than)

@@ -109,7 +109,7 @@ public final class Claim {
         this.acknowledgements = new @Nullable Acknowledgement[engine.nodeCount()];
     }
 
-    public Request newAcquireRequest(Request.Witness witness, String waiter, long proposedToken) {
+    public Request newAcquireRequest(Request.ExpiryEvidence witness, String waiter, long proposedToken) {
         return new Request.Acquire(
                 slotName,
                 attemptId,
@@ -121,7 +121,7 @@ public final class Claim {
                 proposedToken);
     }
 
-    Request newRenewRequest(Request.Witness witness, long token, long leaseMillis) {
+    Request newRenewRequest(Request.ExpiryEvidence witness, long token, long leaseMillis) {
         long now = engine.environment.wallMicros();
         lastSequenceNumber.updateAndGet(last -> RenewalTime.nextSequenceNumber(last, token, now));
         RecordTerms terms = recordTerms(leaseMillis);
@@ -233,14 +233,14 @@ public final class Claim {
      * </ul>
      */
     private boolean doesOtherVoterDisputeServer(@Nullable Voter witness, @Nullable Voter server) {
-        if (witness == null || server == null || witness.place() == server.place()) {
+        if (witness == null || server == null || witness.nodeIndex() == server.nodeIndex()) {
             return false;
         }
         SafetyRules rules = engine.rules;
-        Member recorded = witness.members().memberAt(server.place());
+        Member recorded = witness.members().memberAt(server.nodeIndex());
         return rules.isReplaced(server.member(), recorded)
                 || (rules.isMembershipUnconfirmed(server.member(), recorded, witness.member())
-                        && !rules.isReplaced(witness.member(), server.members().memberAt(witness.place())));
+                        && !rules.isReplaced(witness.member(), server.members().memberAt(witness.nodeIndex())));
     }
 
     /**

@@ -148,7 +148,7 @@ public final class InternalLease implements Lease {
      *
      * @param atMost the maximum validity to grant, from now
      */
-    public void prolong(Duration atMost) {
+    public void extendValidity(Duration atMost) {
         state.extendGrantedValidity(atMost);
     }
 
@@ -206,12 +206,12 @@ public final class InternalLease implements Lease {
      * finishes the release.
      *
      * @param note the caller's own data for the next process. It replaces the previous note
-     * @throws IllegalArgumentException if the note is longer than {@link SavedLeases#LONGEST_NOTE}
+     * @throws IllegalArgumentException if the note is longer than {@link SavedLeases#MAX_NOTE_LENGTH}
      */
     public void save(String note) {
-        if (note.length() > SavedLeases.LONGEST_NOTE) {
+        if (note.length() > SavedLeases.MAX_NOTE_LENGTH) {
             throw new IllegalArgumentException(
-                    "the note has " + note.length() + " characters; use " + SavedLeases.LONGEST_NOTE + " at most");
+                    "the note has " + note.length() + " characters; use " + SavedLeases.MAX_NOTE_LENGTH + " at most");
         }
         claim.claimRegistry.leaseStore().ifPresent(leases -> state.save(leases, note, () -> renew(leaseDuration())));
     }

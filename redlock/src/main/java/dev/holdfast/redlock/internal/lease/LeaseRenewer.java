@@ -332,7 +332,7 @@ public final class LeaseRenewer {
                         && engine.rules.mayQuarantinedNodeExtendVote(claim.remainingValidityNanosOn(node, now)) ->
                     acknowledgedCount += recordAcknowledgement(node, sentAt, now, requestTiming) ? 1 : 0;
                 case Reply.Held held -> {
-                    recordWatch.recordObservation(node, held.record(), held.number(), now);
+                    recordWatch.recordObservation(node, held.record(), held.maxToken(), now);
                     claim.releaseIfOwnStaleRecord(node, held.record());
                     recordFault(node, "another holder has the lock");
                 }

@@ -5,8 +5,8 @@ import dev.holdfast.redlock.Lock;
 import dev.holdfast.redlock.Tick;
 import dev.holdfast.redlock.internal.protocol.ExternalNode;
 import dev.holdfast.redlock.internal.protocol.ExternalNode.Change;
-import dev.holdfast.redlock.internal.protocol.ExternalNode.Look;
-import dev.holdfast.redlock.internal.protocol.ExternalNode.Sight;
+import dev.holdfast.redlock.internal.protocol.ExternalNode.Probe;
+import dev.holdfast.redlock.internal.protocol.ExternalNode.ProbeResult;
 import dev.holdfast.redlock.internal.protocol.ExternalNode.Voter;
 import dev.holdfast.redlock.internal.protocol.ExternalServerTracker;
 import dev.holdfast.redlock.internal.protocol.FailureCause;
@@ -49,7 +49,7 @@ public final class Engine {
 
     private final List<LockNode> nodes;
     private final ReplyObserver replyObserver;
-    private final Serial serialExecutor;
+    private final SerialExecutor serialExecutor;
 
     /** Whether a flush is already scheduled. That flush also sends the requests that are queued before it runs. */
     private volatile boolean isRequestFlushScheduled;
@@ -79,7 +79,7 @@ public final class Engine {
                 ? Optional.of(new ExternalServerTracker(rules, nodes.size(), maxLeaseDuration.toNanos()))
                 : Optional.empty();
         this.congestionMonitor = new CongestionMonitor(nodes.size(), quorum, environment.now());
-        this.serialExecutor = new Serial(environment);
+        this.serialExecutor = new SerialExecutor(environment);
         this.batcher = new RequestBatcher(environment, serialExecutor);
     }
 
@@ -190,7 +190,7 @@ public final class Engine {
 
     /**
      * Runs code after the current task, outside of the task queue. The code must not block. See
-     * {@link Serial#afterwards}.
+     * {@link SerialExecutor#afterwards}.
      */
     public void runAfterTask(Runnable next) {
         assert inTask();
@@ -311,7 +311,7 @@ public final class Engine {
                 || request instanceof Request.Renew
                 || request instanceof Request.Commit
                 || request instanceof Request.Observe
-                || request instanceof Request.Enlist;
+                || request instanceof Request.Register;
     }
 
     /**
@@ -323,14 +323,14 @@ public final class Engine {
     }
 
     /** Probes an external node's status. The response arrives in a separate task, unless the engine is closed. */
-    public void probe(int node, Look look, Consumer<Sight> onResult) {
+    public void probe(int node, Probe probe, Consumer<ProbeResult> onResult) {
         Tick sent = now();
-        runAfterTask(() -> externalNode(node).look(look, sight -> {
-            replyObserver.onReply(node, new Request.Status(look.nonce()), sight.status(), now().mostSince(sent));
+        runAfterTask(() -> externalNode(node).probe(probe, probeResult -> {
+            replyObserver.onReply(node, new Request.Status(probe.nonce()), probeResult.status(), now().mostSince(sent));
             run(() -> {
                 if (!closed) {
-                    updateGreatestSeenToken(sight.greatestToken());
-                    onResult.accept(sight);
+                    updateGreatestSeenToken(probeResult.greatestToken());
+                    onResult.accept(probeResult);
                 }
             });
         }));
@@ -380,13 +380,13 @@ public final class Engine {
 
     private void deliverReply(int node, Reply reply, Consumer<Reply> onReply) {
         switch (reply) {
-            case Reply.Granted granted -> updateGreatestSeenToken(granted.number());
-            case Reply.Held held -> updateGreatestSeenToken(held.number());
-            case Reply.Observed observed -> updateGreatestSeenToken(observed.number());
-            case Reply.Overtaken overtaken -> updateGreatestSeenToken(overtaken.number());
+            case Reply.Granted granted -> updateGreatestSeenToken(granted.token());
+            case Reply.Held held -> updateGreatestSeenToken(held.maxToken());
+            case Reply.Observed observed -> updateGreatestSeenToken(observed.maxToken());
+            case Reply.Overtaken overtaken -> updateGreatestSeenToken(overtaken.maxToken());
             case Reply.Admitted admitted -> updateGreatestSeenToken(admitted.max());
             case Reply.NoVote _, Reply.Unreachable _ -> nodeRecheckHandler.accept(node);
-            case Reply.Done _, Reply.Listed _, Reply.Stale _, Reply.Gone _, Reply.Forgotten _ -> {}
+            case Reply.Done _, Reply.Listed _, Reply.Stale _, Reply.Gone _, Reply.PossibleDataLoss _ -> {}
         }
         onReply.accept(reply);
     }
@@ -401,8 +401,8 @@ public final class Engine {
      * far.
      */
     public long nextProposedToken() {
-        long hint = rules.proposedToken(greatestSeenToken, environment.wallMicros());
-        updateGreatestSeenToken(hint);
-        return hint;
+        long proposedToken = rules.proposedToken(greatestSeenToken, environment.wallMicros());
+        updateGreatestSeenToken(proposedToken);
+        return proposedToken;
     }
 }

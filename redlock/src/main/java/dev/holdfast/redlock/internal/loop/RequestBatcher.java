@@ -51,7 +51,7 @@ public final class RequestBatcher {
     private static final long ANY_PERIOD = 0;
 
     private final Environment environment;
-    private final Serial serialExecutor;
+    private final SerialExecutor serialExecutor;
     private final Tick timeOrigin;
 
     /**
@@ -62,7 +62,7 @@ public final class RequestBatcher {
     private LongConsumer onTaskJoinedBatch = _ -> {};
     private long scheduleCounter;
 
-    RequestBatcher(Environment environment, Serial tasks) {
+    RequestBatcher(Environment environment, SerialExecutor tasks) {
         this.environment = environment;
         this.serialExecutor = tasks;
         this.timeOrigin = environment.now();

@@ -29,9 +29,9 @@ public interface ExternalNode extends LockNode {
      * Probes the status of the Redis server at this node's address. If the probe opens a new connection and reaches a
      * different server than before, later lock requests go to that server too. Never blocks.
      *
-     * @param sight receives the result exactly once, within a few seconds
+     * @param probeResult receives the result exactly once, within a few seconds
      */
-    void look(Look look, Consumer<Sight> sight);
+    void probe(Probe probe, Consumer<ProbeResult> probeResult);
 
     /**
      * Applies a membership change to the server that the last probe reached. Never blocks.
@@ -43,16 +43,16 @@ public interface ExternalNode extends LockNode {
     /**
      * The identity of a Redis server that has voted, and the list of the node set's members that it stores.
      *
-     * @param place the server's node index
+     * @param nodeIndex the server's node index
      * @param generation identifies the server and its data. It changes when the server loses its data
      */
-    record Voter(int place, String generation, Members members) {
+    record Voter(int nodeIndex, String generation, Members members) {
 
         /**
          * This server's own entry in its member list. Its votes count only if the other servers list the same entry.
          */
         public Member member() {
-            Member own = members.memberAt(place);
+            Member own = members.memberAt(nodeIndex);
             return own.generation().equals(generation) ? own : Member.UNRECORDED;
         }
     }
@@ -70,7 +70,7 @@ public interface ExternalNode extends LockNode {
      *     server stores it for the sender's Kubernetes cluster
      * @param clusters all Kubernetes clusters that share the node set, beginning with that of the sender
      */
-    record Look(
+    record Probe(
             String nonce,
             boolean afresh,
             List<String> reached,
@@ -91,15 +91,15 @@ public interface ExternalNode extends LockNode {
      * @param run the Redis {@code run_id} of the server process; empty if it is unknown
      * @param status the reply to a {@link Request.Status}
      * @param members the server's member list, which names the server that belongs at each node index; empty unless the
-     *     status is {@link Reply.Admitted} or {@link Reply.Forgotten}
+     *     status is {@link Reply.Admitted} or {@link Reply.PossibleDataLoss}
      * @param inUse the node indexes at which some process has recently reached the server that this list names
      * @param signed the Kubernetes clusters that have reported reaching the same servers as the probe's sender; see
-     *     {@link Look#signature}
+     *     {@link Probe#signature}
      */
-    record Sight(String run, Reply status, Members members, Set<Integer> inUse, Set<String> signed) {
+    record ProbeResult(String run, Reply status, Members members, Set<Integer> inUse, Set<String> signed) {
 
         /** Creates the result for a server that did not respond, or that cannot serve as a node. */
-        public static Sight without(Reply status) {
+        public static ProbeResult without(Reply status) {
             return refused("", status);
         }
 
@@ -107,8 +107,8 @@ public interface ExternalNode extends LockNode {
          * Creates the result for a server process that cannot serve as this node, for example because it has another
          * node's data.
          */
-        public static Sight refused(String run, Reply status) {
-            return new Sight(run, status, new Members(List.of()), Set.of(), Set.of());
+        public static ProbeResult refused(String run, Reply status) {
+            return new ProbeResult(run, status, new Members(List.of()), Set.of(), Set.of());
         }
 
         /**
@@ -118,7 +118,7 @@ public interface ExternalNode extends LockNode {
         public String generation() {
             return switch (status) {
                 case Reply.Admitted admitted -> admitted.generation();
-                case Reply.Forgotten loss -> loss.nonce();
+                case Reply.PossibleDataLoss loss -> loss.nonce();
                 default -> "";
             };
         }
@@ -127,7 +127,7 @@ public interface ExternalNode extends LockNode {
         public long greatestToken() {
             return switch (status) {
                 case Reply.Admitted admitted -> admitted.max();
-                case Reply.Forgotten loss -> loss.max();
+                case Reply.PossibleDataLoss loss -> loss.max();
                 default -> 0;
             };
         }
@@ -140,11 +140,11 @@ public interface ExternalNode extends LockNode {
 
         /**
          * Updates one entry of a Redis server's member list, which names the server that belongs at each node index. It
-         * is a compare-and-set: the entry at index {@code place} changes from {@code expected} to the newer
+         * is a compare-and-set: the entry at index {@code nodeIndex} changes from {@code expected} to the newer
          * {@code member}. The receiving server also refuses the change if some process has recently used the expected
          * server, or if the entry is its own and it has the right to vote.
          */
-        record Enter(int place, Member expected, Member member) implements Change {}
+        record Enter(int nodeIndex, Member expected, Member member) implements Change {}
 
         /**
          * Ends a Redis server's quarantine so that it may vote, provided that its member list (the server that belongs

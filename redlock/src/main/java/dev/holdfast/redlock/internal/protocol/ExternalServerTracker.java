@@ -1,7 +1,7 @@
 package dev.holdfast.redlock.internal.protocol;
 
 import dev.holdfast.redlock.Tick;
-import dev.holdfast.redlock.internal.protocol.ExternalNode.Sight;
+import dev.holdfast.redlock.internal.protocol.ExternalNode.ProbeResult;
 import dev.holdfast.redlock.internal.protocol.ExternalNode.Voter;
 import java.util.ArrayList;
 import java.util.List;
@@ -23,7 +23,7 @@ public final class ExternalServerTracker {
     private final SafetyRules rules;
     private final long maxLeaseNanos;
     private final List<AddressState> addressStatesByNode;
-    private Sights probeResults;
+    private ProbeResults probeResults;
 
     /**
      * Creates a tracker for which no node has been probed yet.
@@ -38,14 +38,14 @@ public final class ExternalServerTracker {
         this.probeResults = collectProbeResults();
     }
 
-    private Sights collectProbeResults() {
-        return new Sights(
+    private ProbeResults collectProbeResults() {
+        return new ProbeResults(
                 rules,
                 addressStatesByNode.stream().map(at -> at.lastProbeResult).toList());
     }
 
     /** The latest probe result of each node. */
-    public Sights probeResults() {
+    public ProbeResults probeResults() {
         return probeResults;
     }
 
@@ -62,14 +62,15 @@ public final class ExternalServerTracker {
     }
 
     /** Records the result of a probe that was sent at {@code sent}. */
-    public void recordProbeResult(int node, boolean usedNewConnection, Tick sent, Sight sight) {
+    public void recordProbeResult(int node, boolean usedNewConnection, Tick sent, ProbeResult probeResult) {
         AddressState addressState = addressStatesByNode.get(node);
-        if (usedNewConnection && !sight.run().isEmpty()) {
-            addressState.recordReachedServer(sight.run(), sent);
+        if (usedNewConnection && !probeResult.run().isEmpty()) {
+            addressState.recordReachedServer(probeResult.run(), sent);
         }
         boolean leadsToSeveral = addressState.earlierServerReappearedAt != null
                 && sent.leastSince(addressState.earlierServerReappearedAt) < 2 * maxLeaseNanos;
-        addressState.lastProbeResult = leadsToSeveral ? Sight.without(new Reply.NoVote(Sights.SEVERAL_SERVERS)) : sight;
+        addressState.lastProbeResult =
+                leadsToSeveral ? ProbeResult.without(new Reply.NoVote(ProbeResults.SEVERAL_SERVERS)) : probeResult;
         probeResults = collectProbeResults();
         for (int each = 0; each < addressStatesByNode.size(); each++) {
             // If a probe could not reach the server, keep counting its votes, because the existing connection may still
@@ -94,7 +95,7 @@ public final class ExternalServerTracker {
 
     /** Records which server sent a reply, and returns whether it is the one whose votes this process counts. */
     public boolean recordAndVerifyRespondingServer(Voter voter) {
-        AddressState addressState = addressStatesByNode.get(voter.place());
+        AddressState addressState = addressStatesByNode.get(voter.nodeIndex());
         addressState.lastVoter = Optional.of(voter);
         return rules.isSameServer(addressState.acceptedServerGeneration, voter.generation());
     }
@@ -124,7 +125,7 @@ public final class ExternalServerTracker {
 
     /** What this process knows about the Redis server behind one address. */
     private static final class AddressState {
-        private Sight lastProbeResult = Sight.without(new Reply.Unreachable("status not known yet"));
+        private ProbeResult lastProbeResult = ProbeResult.without(new Reply.Unreachable("status not known yet"));
         /** The generation (the id of a server and its data) from which votes are accepted; empty if there is none. */
         private String acceptedServerGeneration = "";
 

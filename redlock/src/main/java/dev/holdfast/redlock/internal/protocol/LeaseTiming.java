@@ -27,10 +27,10 @@ public record LeaseTiming(
         long pollEvery) {
 
     /** The minimum lease duration. A shorter lease would leave no time to retry a lost renewal. */
-    public static final Duration SHORTEST = Duration.ofMillis(100);
+    public static final Duration MIN_LEASE = Duration.ofMillis(100);
 
     /** The maximum lease duration. */
-    public static final Duration LONGEST = Duration.ofMinutes(10);
+    public static final Duration MAX_LEASE = Duration.ofMinutes(10);
 
     /** A fixed margin that is subtracted from the validity, in addition to the allowance for clock drift. */
     private static final long VALIDITY_MARGIN_NANOS = Duration.ofMillis(10).toNanos();
@@ -44,9 +44,9 @@ public record LeaseTiming(
      * @throws IllegalArgumentException if the lease is too short or too long to be held safely
      */
     public static LeaseTiming of(Duration leaseDuration, double drift) {
-        if (leaseDuration.compareTo(SHORTEST) < 0 || leaseDuration.compareTo(LONGEST) > 0) {
+        if (leaseDuration.compareTo(MIN_LEASE) < 0 || leaseDuration.compareTo(MAX_LEASE) > 0) {
             throw new IllegalArgumentException("leaseDuration is " + formatDuration(leaseDuration) + "; set it between "
-                    + formatDuration(SHORTEST) + " and " + formatDuration(LONGEST));
+                    + formatDuration(MIN_LEASE) + " and " + formatDuration(MAX_LEASE));
         }
         if (!(drift >= 0 && drift <= 0.2)) {
             throw new IllegalArgumentException("clock drift is " + drift + "; set it between 0 and 0.2");

@@ -9,11 +9,11 @@ import dev.holdfast.redlock.Lease;
  *
  * @param attempt the id of the attempt that holds the lock, {@link #FREE_LOCK_ATTEMPT_ID},
  *     {@link #BLOCKED_AFTER_RELEASE_ATTEMPT_ID}, or {@code ~w} if the lock is reserved for the waiter w
- * @param operation the sequence number of the request that wrote this record. For
+ * @param sequenceNumber the sequence number of the request that wrote this record. For
  *     {@link #BLOCKED_AFTER_RELEASE_ATTEMPT_ID}, the wall time in milliseconds at which the record expires
  * @param leaseMillis how long another client must see the record unchanged before it may take the lock
  */
-public record LockRecord(String attempt, long operation, long leaseMillis) {
+public record LockRecord(String attempt, long sequenceNumber, long leaseMillis) {
 
     /** The value of {@code attempt} if the lock is free. */
     public static final String FREE_LOCK_ATTEMPT_ID = "-";
@@ -32,7 +32,7 @@ public record LockRecord(String attempt, long operation, long leaseMillis) {
 
     /** Whether a pinned lease holds the lock. The node deletes such a record when the pin ends. */
     public boolean isPinned() {
-        return isHeld() && operation >= PINNED_SEQUENCE_OFFSET;
+        return isHeld() && sequenceNumber >= PINNED_SEQUENCE_OFFSET;
     }
 
     public boolean isFree() {

@@ -19,10 +19,10 @@ public record Members(List<Member> places) {
     /**
      * The server that is recorded for one node index.
      *
-     * @param turn the membership epoch of that index. A member with a greater epoch replaces one with a smaller epoch
+     * @param epoch the membership epoch of that index. A member with a greater epoch replaces one with a smaller epoch
      * @param generation identifies the server and its data
      */
-    public record Member(long turn, String generation) {
+    public record Member(long epoch, String generation) {
 
         /**
          * The placeholder for a node index at which no server is recorded. The data of formats 0 and 1 has no member
@@ -50,7 +50,7 @@ public record Members(List<Member> places) {
     public Members merge(Members other) {
         Members merged = this;
         for (int nodeIndex = 0; nodeIndex < places.size(); nodeIndex++) {
-            if (other.memberAt(nodeIndex).turn > memberAt(nodeIndex).turn) {
+            if (other.memberAt(nodeIndex).epoch > memberAt(nodeIndex).epoch) {
                 merged = merged.withMember(nodeIndex, other.memberAt(nodeIndex));
             }
         }

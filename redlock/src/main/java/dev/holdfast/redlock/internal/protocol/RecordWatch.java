@@ -51,7 +51,7 @@ public final class RecordWatch {
         if (before != null
                 && shownBefore != null
                 && before.record().attempt().equals(record.attempt())
-                && before.record().operation() != record.operation()) {
+                && before.record().sequenceNumber() != record.sequenceNumber()) {
             earliestPossibleLastRenewalTime = shownBefore;
         }
         observationsByNode[node] = rules.updateObservation(before, record, now);
@@ -77,13 +77,13 @@ public final class RecordWatch {
      * Returns the evidence that a request needs to replace an expired holder: the node's record, and how long it has
      * been unchanged.
      */
-    public Request.Witness leaseExpiryEvidence(int node, Tick now) {
+    public Request.ExpiryEvidence leaseExpiryEvidence(int node, Tick now) {
         Observation at = observationsByNode[node];
         return at == null || at.record().isFree()
-                ? Request.Witness.NO_EXPIRY_EVIDENCE
-                : new Request.Witness(
+                ? Request.ExpiryEvidence.NO_EXPIRY_EVIDENCE
+                : new Request.ExpiryEvidence(
                         at.record().attempt(),
-                        at.record().operation(),
+                        at.record().sequenceNumber(),
                         rules.elapsedNanosOnContendersSlowestClock(at.unchangedSince(), now) / 1_000_000);
     }
 
@@ -220,7 +220,7 @@ public final class RecordWatch {
                 // The record's end time comes from the former holder's wall clock, which may differ from ours. So limit
                 // the remaining time to the record's full duration.
                 long longest = Math.max(1, at.record().leaseMillis());
-                return Math.clamp(at.record().operation() - wallMillis, 1, longest);
+                return Math.clamp(at.record().sequenceNumber() - wallMillis, 1, longest);
             }
         }
         return 0;

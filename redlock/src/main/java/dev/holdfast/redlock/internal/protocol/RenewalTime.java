@@ -35,7 +35,7 @@ public final class RenewalTime {
 
     /** Returns the wall time in microseconds at which the holder of this token wrote the record. */
     static long lastRenewalWallMicros(LockRecord record, long token, int nodes) {
-        long sequenceNumber = record.operation() % SafetyRules.SEQUENCE_GAP_ON_RESUME;
+        long sequenceNumber = record.sequenceNumber() % SafetyRules.SEQUENCE_GAP_ON_RESUME;
         if (sequenceNumber >= MIN_SEQUENCE_NUMBER_THAT_ENCODES_TIME) {
             return token + (sequenceNumber - MIN_SEQUENCE_NUMBER_THAT_ENCODES_TIME) * TIME_UNIT_MICROS;
         }

@@ -12,10 +12,10 @@ public sealed interface Reply {
     /**
      * The node has granted the lock to the attempt.
      *
-     * @param number the fencing token that the node assigned to the attempt
-     * @param dirty whether the previous holder failed to release the lock gracefully
+     * @param token the fencing token that the node assigned to the attempt
+     * @param needsLockDelay whether the previous holder failed to release the lock gracefully
      */
-    record Granted(long number, boolean dirty) implements Reply {}
+    record Granted(long token, boolean needsLockDelay) implements Reply {}
 
     /**
      * The node executed the request.
@@ -26,21 +26,21 @@ public sealed interface Reply {
      * The node refused the lock, because another attempt holds it, or because it is reserved for another waiter or
      * blocked after {@link Lease#releaseAndKeep}.
      *
-     * @param number the lock's greatest fencing token on this node
+     * @param maxToken the lock's greatest fencing token on this node
      */
-    record Held(LockRecord record, long number) implements Reply {}
+    record Held(LockRecord record, long maxToken) implements Reply {}
 
     /**
      * The lock's current record, in reply to {@link Request.Observe}.
      *
-     * @param number the lock's greatest fencing token on this node, which is usually the holder's
+     * @param maxToken the lock's greatest fencing token on this node, which is usually the holder's
      * @param rank how many waiters are ahead of the sender in the queue; 0 if the sender does not wait
      */
-    record Observed(LockRecord record, long number, int rank) implements Reply {}
+    record Observed(LockRecord record, long maxToken, int rank) implements Reply {}
 
     /**
      * The entries of a {@code Roster}, a presence list in which processes register with a TTL. It is the reply to
-     * {@link Request.Enlist}.
+     * {@link Request.Register}.
      *
      * @param entries maps the text of each entry to its remaining TTL in milliseconds, by the node's clock
      */
@@ -55,7 +55,7 @@ public sealed interface Reply {
      * A commit failed, because the node has given this fencing token or a greater one to another attempt. The request
      * changed nothing.
      */
-    record Overtaken(long number) implements Reply {}
+    record Overtaken(long maxToken) implements Reply {}
 
     /**
      * The attempt does not have the lock on this node, or no longer has it. The request changed nothing.
@@ -82,7 +82,7 @@ public sealed interface Reply {
      * @param max the greatest fencing token that the node still has
      * @param durable whether the marker key says that the node keeps its data across restarts
      */
-    record Forgotten(String run, String nonce, String generation, long max, boolean durable) implements Reply {}
+    record PossibleDataLoss(String run, String nonce, String generation, long max, boolean durable) implements Reply {}
 
     /**
      * The node did not vote, for example because it is in quarantine or is a replica. The reason is human-readable.

@@ -14,7 +14,7 @@ public sealed interface Request {
             case Acquire acquire -> acquire.leaseMillis();
             case Renew renew -> renew.leaseMillis();
             case Commit commit -> commit.leaseMillis();
-            case Release _, Keep _, Observe _, Withdraw _, Enlist _, Status _, Readmit _, Admit _ -> Long.MAX_VALUE;
+            case Release _, Keep _, Observe _, Withdraw _, Register _, Status _, Readmit _, Admit _ -> Long.MAX_VALUE;
         };
         return Duration.ofMillis(Math.min(LeaseTiming.MAX_REQUEST_TIMEOUT.toMillis(), lease / 10));
     }
@@ -30,7 +30,7 @@ public sealed interface Request {
          * holders when it votes again.
          */
         default boolean isStoredInQuarantine() {
-            return this instanceof Renew || this instanceof Release || this instanceof Keep || this instanceof Enlist;
+            return this instanceof Renew || this instanceof Release || this instanceof Keep || this instanceof Register;
         }
 
         /**
@@ -47,35 +47,41 @@ public sealed interface Request {
      * lease has expired if the sender has seen the lock's record unchanged for that record's whole lease duration. The
      * node assigns a new fencing token to the attempt.
      *
-     * @param operation the request's sequence number within the attempt
+     * @param sequenceNumber the request's sequence number within the attempt
      * @param keepMillis the TTL of the lock's entry in Redis; 0 for no expiry
-     * @param witness the record that the sender has seen unchanged, and for how long
+     * @param evidence the record that the sender has seen unchanged, and for how long
      * @param waiter the sender's id in the lock's queue; empty if it does not wait
-     * @param hint the proposed fencing token. The node assigns the greater of this value and its own token for the lock
+     * @param proposedToken the proposed fencing token. The node assigns the greater of this value and its own token for the lock
      *     plus one
      */
     record Acquire(
             String lock,
             String attempt,
-            long operation,
+            long sequenceNumber,
             long leaseMillis,
             long keepMillis,
-            Witness witness,
+            ExpiryEvidence evidence,
             String waiter,
-            long hint)
+            long proposedToken)
             implements OnLock {}
 
     /**
      * Renews the attempt's record. On a node without that record, acquires the lock by the rules of {@link Acquire}.
      */
     record Renew(
-            String lock, String attempt, long operation, long leaseMillis, long keepMillis, Witness witness, long token)
+            String lock,
+            String attempt,
+            long sequenceNumber,
+            long leaseMillis,
+            long keepMillis,
+            ExpiryEvidence evidence,
+            long token)
             implements OnLock {}
 
     /**
      * Stores a greater fencing token for an attempt that holds the lock on this node.
      */
-    record Commit(String lock, String attempt, long operation, long leaseMillis, long keepMillis, long token)
+    record Commit(String lock, String attempt, long sequenceNumber, long leaseMillis, long keepMillis, long token)
             implements OnLock {}
 
     /**
@@ -92,7 +98,7 @@ public sealed interface Request {
     record Release(
             String lock,
             String attempt,
-            long operation,
+            long sequenceNumber,
             long keepMillis,
             Departure departure,
             String successor,
@@ -104,17 +110,17 @@ public sealed interface Request {
         public Release(
                 String lock,
                 String attempt,
-                long operation,
+                long sequenceNumber,
                 long keepMillis,
                 Departure departure,
                 String successor,
                 long reserveMillis) {
-            this(lock, attempt, operation, keepMillis, departure, successor, reserveMillis, 0);
+            this(lock, attempt, sequenceNumber, keepMillis, departure, successor, reserveMillis, 0);
         }
 
         /** Returns a copy that does not reserve the lock for a successor. */
         public Release withoutSuccessor() {
-            return new Release(lock, attempt, operation, keepMillis, departure, "", 0, token);
+            return new Release(lock, attempt, sequenceNumber, keepMillis, departure, "", 0, token);
         }
     }
 
@@ -156,7 +162,7 @@ public sealed interface Request {
      * @param entry at least two words; empty to read only
      * @param millis the entry's TTL; at most half an hour
      */
-    record Enlist(String lock, String entry, long millis) implements OnLock {}
+    record Register(String lock, String entry, long millis) implements OnLock {}
 
     /**
      * Reads whether the node may vote. If the node has lost its data and has no id for that loss yet, it derives one
@@ -173,9 +179,10 @@ public sealed interface Request {
      * Ends a node's quarantine after a data loss, so that it votes again. It has no effect unless {@code run} and
      * {@code nonce} still identify the node's current data loss.
      *
-     * @param floor the node's new fencing tokens will be greater than this
+     * @param tokenFloor the node's new fencing tokens will be greater than this
      */
-    record Admit(String run, String nonce, long floor, long longestLeaseMillis, boolean durable) implements Request {}
+    record Admit(String run, String nonce, long tokenFloor, long longestLeaseMillis, boolean durable)
+            implements Request {}
 
     /**
      * The evidence that a holder's lease has expired: the record that the sender has observed, and for how many
@@ -183,7 +190,7 @@ public sealed interface Request {
      *
      * @param attempt the record's attempt id; empty if the sender has observed no record
      */
-    record Witness(String attempt, long operation, long millis) {
-        public static final Witness NO_EXPIRY_EVIDENCE = new Witness("", 0, 0);
+    record ExpiryEvidence(String attempt, long sequenceNumber, long millis) {
+        public static final ExpiryEvidence NO_EXPIRY_EVIDENCE = new ExpiryEvidence("", 0, 0);
     }
 }

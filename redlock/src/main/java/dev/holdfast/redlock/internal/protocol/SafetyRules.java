@@ -165,7 +165,7 @@ public class SafetyRules {
      * Whether the node still reports the data loss whose quarantine is being timed. A loss is identified by both the
      * Redis process and a nonce, because a node may lose its data twice without a restart.
      */
-    public boolean isSameDataLoss(String watchedRun, String watchedNonce, Reply.Forgotten reportedLoss) {
+    public boolean isSameDataLoss(String watchedRun, String watchedNonce, Reply.PossibleDataLoss reportedLoss) {
         return watchedRun.equals(reportedLoss.run()) && watchedNonce.equals(reportedLoss.nonce());
     }
 
@@ -174,7 +174,8 @@ public class SafetyRules {
      * also not have been rolled back: the generation is the one last seen, and the greatest fencing token has not
      * decreased.
      */
-    public boolean maySkipQuarantine(@Nullable LastSeenDataGeneration remembered, Reply.Forgotten restartStatus) {
+    public boolean maySkipQuarantine(
+            @Nullable LastSeenDataGeneration remembered, Reply.PossibleDataLoss restartStatus) {
         return !restartStatus.generation().isEmpty()
                 && restartStatus.durable()
                 && (remembered == null
@@ -375,7 +376,7 @@ public class SafetyRules {
      * the server's own entry.
      */
     public boolean isReplaced(Member server, Member memberListedByOtherVoter) {
-        return memberListedByOtherVoter.turn() >= server.turn() && !memberListedByOtherVoter.equals(server);
+        return memberListedByOtherVoter.epoch() >= server.epoch() && !memberListedByOtherVoter.equals(server);
     }
 
     /**
@@ -392,7 +393,7 @@ public class SafetyRules {
      * @param otherVoter the other voter's entry for itself
      */
     public boolean isMembershipUnconfirmed(Member server, Member memberListedByOtherVoter, Member otherVoter) {
-        return memberListedByOtherVoter.turn() < server.turn()
+        return memberListedByOtherVoter.epoch() < server.epoch()
                 && !(memberListedByOtherVoter.equals(Member.UNRECORDED) && otherVoter.equals(Member.UNRECORDED));
     }
 

@@ -2,11 +2,11 @@ package dev.holdfast.redlock.internal.redis;
 
 import dev.holdfast.redlock.Environment;
 import dev.holdfast.redlock.internal.protocol.ExternalNode.Change;
-import dev.holdfast.redlock.internal.protocol.ExternalNode.Look;
-import dev.holdfast.redlock.internal.protocol.ExternalNode.Sight;
+import dev.holdfast.redlock.internal.protocol.ExternalNode.Probe;
+import dev.holdfast.redlock.internal.protocol.ExternalNode.ProbeResult;
 import dev.holdfast.redlock.internal.protocol.FailureCause;
+import dev.holdfast.redlock.internal.protocol.ProbeResults;
 import dev.holdfast.redlock.internal.protocol.Reply;
-import dev.holdfast.redlock.internal.protocol.Sights;
 import dev.holdfast.redlock.internal.redis.Handshake.AdmissionMarker;
 import dev.holdfast.redlock.redis.NodeSet;
 import java.time.Duration;
@@ -71,33 +71,35 @@ public final class ExternalNodeProbe implements AutoCloseable {
         return failureCause;
     }
 
-    public synchronized Sight probe(Look look) {
+    public synchronized ProbeResult probe(Probe probe) {
         failureCause = Optional.empty();
         try {
-            if (look.afresh()) {
+            if (probe.afresh()) {
                 connect();
                 if (lastProbedDataGeneration.isEmpty() && !reachesTheSameServerAgain()) {
                     failureCause = Optional.of(FailureCause.SEVERAL_SERVERS);
-                    return Sight.refused(handshake.runId(), new Reply.NoVote(Sights.SEVERAL_SERVERS));
+                    return ProbeResult.refused(handshake.runId(), new Reply.NoVote(ProbeResults.SEVERAL_SERVERS));
                 }
             }
-            List<?> answer = (List<?>) callScript(connection, sendSource -> scripts.encodeProbe(look, sendSource));
-            Sight sight = Replies.parseProbeReply(handshake.runId(), answer, nodeCount);
-            lastProbedDataGeneration = sight.status() instanceof Reply.Admitted admitted
+            List<?> answer = (List<?>) callScript(connection, sendSource -> scripts.encodeProbe(probe, sendSource));
+            ProbeResult probeResult = Replies.parseProbeReply(handshake.runId(), answer, nodeCount);
+            lastProbedDataGeneration = probeResult.status() instanceof Reply.Admitted admitted
                     ? Optional.of(admitted.generation())
                     : Optional.empty();
             revokeVoteOfPreviousServer();
-            boolean isRefused = sight.status() instanceof Reply.Admitted
+            boolean isRefused = probeResult.status() instanceof Reply.Admitted
                     && handshake
                             .validateAdmissionMarker(
                                     AdmissionMarker.parse(Replies.stringAt((List<?>) answer.getFirst(), 4)))
                             .isEmpty();
-            return isRefused ? Sight.refused(sight.run(), new Reply.NoVote(handshake.noVoteReason())) : sight;
+            return isRefused
+                    ? ProbeResult.refused(probeResult.run(), new Reply.NoVote(handshake.noVoteReason()))
+                    : probeResult;
         } catch (RuntimeException e) {
             disconnect();
             Failures.Failure failure = Failures.of(e);
             failureCause = failure.cause();
-            return Sight.without(new Reply.Unreachable(failure.reason()));
+            return ProbeResult.without(new Reply.Unreachable(failure.reason()));
         }
     }
 

@@ -80,7 +80,7 @@ public final class NodeKeys {
         return prefix + "cluster:" + cluster;
     }
 
-    /** The key that names the cluster that may currently restart a node. See {@code RestartTurn}. */
+    /** The key that names the cluster that may currently restart a node. See {@code RestartLease}. */
     public String restartLeaseKey() {
         return prefix + "restarting";
     }
@@ -110,7 +110,7 @@ public final class NodeKeys {
      * The key of a counter with which the operator detects that etcd was restored from a backup. The operator keeps
      * each namespace's lease bound (an upper limit on its lease durations) in a Secret, along with a count of its
      * writes. This key has the highest count seen, so a lower count in the Secret reveals a restore. See
-     * {@code SharedNodes.raiseVersion}.
+     * {@code MultiTenantNodes.raiseVersion}.
      */
     public String operatorStateVersionKey() {
         return prefix + "version";

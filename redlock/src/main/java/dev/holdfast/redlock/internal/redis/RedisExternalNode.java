@@ -26,20 +26,20 @@ final class RedisExternalNode implements ExternalNode {
     }
 
     @Override
-    public void look(Look look, Consumer<Sight> onSight) {
+    public void probe(Probe probe, Consumer<ProbeResult> onResult) {
         Thread.ofVirtual().name("holdfast-look").start(() -> {
-            Sight sight = externalNodeProbe.probe(look);
-            if (!sight.run().isEmpty()) {
-                lockNode.reconnectIfServerChanged(sight.run());
+            ProbeResult probeResult = externalNodeProbe.probe(probe);
+            if (!probeResult.run().isEmpty()) {
+                lockNode.reconnectIfServerChanged(probeResult.run());
             }
-            if (sight.status() instanceof Reply.Admitted) {
+            if (probeResult.status() instanceof Reply.Admitted) {
                 // Also send a status request on the separate connection for lock requests. Its reply contains the
                 // server's admission marker (its permission to vote), which lock requests must carry. The request also
                 // detects if the network has silently dropped that connection.
-                lockNode.send(new Request.Status(look.nonce()), _ -> onSight.accept(sight));
+                lockNode.send(new Request.Status(probe.nonce()), _ -> onResult.accept(probeResult));
                 lockNode.flush();
             } else {
-                onSight.accept(sight);
+                onResult.accept(probeResult);
             }
         });
     }

@@ -2,7 +2,7 @@ package dev.holdfast.redlock.internal.redis;
 
 import dev.holdfast.redlock.Environment;
 import dev.holdfast.redlock.Tick;
-import dev.holdfast.redlock.internal.loop.Serial;
+import dev.holdfast.redlock.internal.loop.SerialExecutor;
 import dev.holdfast.redlock.internal.protocol.ExternalNode.Voter;
 import dev.holdfast.redlock.internal.protocol.FailureCause;
 import dev.holdfast.redlock.internal.protocol.LockNode;
@@ -66,9 +66,9 @@ final class RedisLockNode implements LockNode {
     private final int nodeIndex;
     private final Environment environment;
     private final Scripts scripts;
-    private final Serial serialExecutor;
+    private final SerialExecutor serialExecutor;
     /** Runs the callbacks for replies and notifications, in the order in which the Redis node sent them. */
-    private final Serial callbackExecutor;
+    private final SerialExecutor callbackExecutor;
 
     /** The number of replies that the reader thread has dispatched, but that no task has handled yet. */
     private final AtomicInteger unhandledReplyCount = new AtomicInteger();
@@ -129,8 +129,8 @@ final class RedisLockNode implements LockNode {
         this.environment = environment;
         this.handshake = new Handshake(set, nodeIndex);
         this.scripts = new Scripts(set, nodeIndex);
-        this.serialExecutor = new Serial(environment);
-        this.callbackExecutor = new Serial(environment);
+        this.serialExecutor = new SerialExecutor(environment);
+        this.callbackExecutor = new SerialExecutor(environment);
         this.timeouts = new Timeouts(environment.now());
     }
 
@@ -547,7 +547,9 @@ final class RedisLockNode implements LockNode {
             // Start sending renewals to a quarantined Redis node only if it is empty, with no admission marker at all.
             // A node with an old marker may have been restored from an older copy of its disk. Its greatest stored
             // fencing token is the evidence of such a rollback, and a renewal would raise that token.
-            if (reply instanceof Reply.Forgotten loss && loss.generation().isEmpty() && !set.external()) {
+            if (reply instanceof Reply.PossibleDataLoss loss
+                    && loss.generation().isEmpty()
+                    && !set.external()) {
                 admissionMarker = AdmissionMarker.forQuarantine(loss.nonce());
             }
             completeRequest(

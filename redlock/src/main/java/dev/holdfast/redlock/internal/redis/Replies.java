@@ -2,7 +2,7 @@ package dev.holdfast.redlock.internal.redis;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import dev.holdfast.redlock.internal.protocol.ExternalNode.Sight;
+import dev.holdfast.redlock.internal.protocol.ExternalNode.ProbeResult;
 import dev.holdfast.redlock.internal.protocol.LockRecord;
 import dev.holdfast.redlock.internal.protocol.Members;
 import dev.holdfast.redlock.internal.protocol.Members.Member;
@@ -89,8 +89,8 @@ public final class Replies {
      */
     public static Reply decodeIntegerSuccessReply(Request request) {
         return switch (request) {
-            case Request.Acquire acquire -> new Reply.Granted(acquire.hint(), false);
-            case Request.Observe _, Request.Enlist _, Request.Status _ ->
+            case Request.Acquire acquire -> new Reply.Granted(acquire.proposedToken(), false);
+            case Request.Observe _, Request.Register _, Request.Status _ ->
                 throw new IllegalArgumentException("the answer is too short");
             case Request.Renew _,
                     Request.Commit _,
@@ -121,7 +121,7 @@ public final class Replies {
             case "ADMITTED" ->
                 new Reply.Admitted(stringAt(rawReply, 1), stringAt(rawReply, 2), parseNumber(rawReply, 3));
             case "FORGOTTEN" ->
-                new Reply.Forgotten(
+                new Reply.PossibleDataLoss(
                         stringAt(rawReply, 1),
                         stringAt(rawReply, 2),
                         stringAt(rawReply, 3),
@@ -150,7 +150,7 @@ public final class Replies {
             case Request.Commit _ -> List.of("OVERTAKEN", "STALE", "GONE");
             case Request.Release _, Request.Keep _ -> List.of("GONE");
             case Request.Observe _ -> List.of("OBSERVED");
-            case Request.Enlist _ -> List.of("LISTED");
+            case Request.Register _ -> List.of("LISTED");
             case Request.Withdraw _ -> List.of();
             case Request.Status _ -> List.of("ADMITTED", "FORGOTTEN", "REFUSED");
             case Request.Readmit _, Request.Admit _ -> List.of("REFUSED");
@@ -158,15 +158,15 @@ public final class Replies {
     }
 
     /** Parses the reply to a probe of an external node, in a set with the given number of nodes. */
-    static Sight parseProbeReply(String run, List<?> rawReply, int nodes) {
+    static ProbeResult parseProbeReply(String run, List<?> rawReply, int nodes) {
         Reply status = parse(new Request.Status(""), (List<?>) rawReply.getFirst());
         if (status instanceof Reply.NoVote) {
-            return Sight.refused(run, status);
+            return ProbeResult.refused(run, status);
         }
         Set<Integer> inUse =
                 splitAtCommas(stringAt(rawReply, 2)).map(Integer::valueOf).collect(Collectors.toSet());
         Set<String> confirmedClusters = splitAtCommas(stringAt(rawReply, 3)).collect(Collectors.toSet());
-        return new Sight(run, status, parseMembers(stringAt(rawReply, 1), nodes), inUse, confirmedClusters);
+        return new ProbeResult(run, status, parseMembers(stringAt(rawReply, 1), nodes), inUse, confirmedClusters);
     }
 
     /**
@@ -209,11 +209,11 @@ public final class Replies {
         return parseLockRecord(stringAt(rawReply, 1), stringAt(rawReply, 2), stringAt(rawReply, 3));
     }
 
-    private static LockRecord parseLockRecord(String attempt, String operation, String leaseMillis) {
+    private static LockRecord parseLockRecord(String attempt, String sequenceNumber, String leaseMillis) {
         if (attempt.isEmpty()) {
             throw new IllegalArgumentException("a lock's entry without an attempt");
         }
-        return new LockRecord(attempt, parseNumber(operation), parseNumber(leaseMillis));
+        return new LockRecord(attempt, parseNumber(sequenceNumber), parseNumber(leaseMillis));
     }
 
     public static String stringAt(List<?> rawReply, int index) {

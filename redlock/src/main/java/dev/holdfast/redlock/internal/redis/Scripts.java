@@ -5,7 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.holdfast.redlock.Lease.Departure;
 import dev.holdfast.redlock.internal.protocol.ExternalNode.Change;
-import dev.holdfast.redlock.internal.protocol.ExternalNode.Look;
+import dev.holdfast.redlock.internal.protocol.ExternalNode.Probe;
 import dev.holdfast.redlock.internal.protocol.Members;
 import dev.holdfast.redlock.internal.protocol.Request;
 import dev.holdfast.redlock.internal.redis.Handshake.AdmissionMarker;
@@ -146,7 +146,7 @@ public final class Scripts {
         return encodeStatusOrAdmissionRequest(Script.ADMIT, sendSource)
                 .add(admit.run())
                 .add(admit.nonce())
-                .add(formatToken(admit.floor()))
+                .add(formatToken(admit.tokenFloor()))
                 .add(admit.longestLeaseMillis())
                 // Whether the node is durable (keeps its data across restarts) is normally read from its admission
                 // marker. A node that has lost that marker cannot report it, so also use the node set's setting.
@@ -154,22 +154,22 @@ public final class Scripts {
     }
 
     /** Encodes a probe of an external node. */
-    CommandArguments encodeProbe(Look look, boolean sendSource) {
+    CommandArguments encodeProbe(Probe probe, boolean sendSource) {
         return encodeStatusOrAdmissionRequest(Script.STATUS, sendSource)
-                .add(look.nonce())
-                .add(String.join(",", look.reached()))
-                .add(look.inUseMillis())
-                .add(look.signature())
-                .add(String.join(",", look.clusters()))
+                .add(probe.nonce())
+                .add(String.join(",", probe.reached()))
+                .add(probe.inUseMillis())
+                .add(probe.signature())
+                .add(String.join(",", probe.clusters()))
                 .add("look");
     }
 
     /** Encodes a request to an external (user-run) Redis node to change which servers belong to the node set. */
     CommandArguments encodeMembershipChange(Change change, boolean sendSource) {
         return switch (change) {
-            case Change.Enter(var place, var expected, var member) ->
+            case Change.Enter(var nodeIndex, var expected, var member) ->
                 encodeStatusOrAdmissionRequest(Script.STATUS, sendSource)
-                        .add(place)
+                        .add(nodeIndex)
                         .add(toText(expected))
                         .add(toText(member))
                         .add("enter");
@@ -190,7 +190,7 @@ public final class Scripts {
     }
 
     private static String toText(Members.Member member) {
-        return member.turn() + "." + member.generation();
+        return member.epoch() + "." + member.generation();
     }
 
     private CommandArguments encodeStatusOrAdmissionRequest(Script script, boolean sendSource) {
@@ -220,7 +220,7 @@ public final class Scripts {
             case Request.Observe observe -> Optional.of(new Request.Observe(observe.lock(), "", 0));
             case Request.Acquire _,
                     Request.Withdraw _,
-                    Request.Enlist _,
+                    Request.Register _,
                     Request.Status _,
                     Request.Readmit _,
                     Request.Admit _ -> Optional.empty();
@@ -265,14 +265,14 @@ public final class Scripts {
         return switch (request) {
             case Request.Acquire acquire -> hasWaiterIdOrExpiryEvidence(acquire);
             case Request.Observe observe -> !observe.waiter().isEmpty();
-            case Request.Withdraw _, Request.Enlist _ -> true;
+            case Request.Withdraw _, Request.Register _ -> true;
             case Request.Release release -> !release.successor().isEmpty();
             case Request.Renew _, Request.Commit _, Request.Keep _ -> false;
         };
     }
 
     private static boolean hasWaiterIdOrExpiryEvidence(Request.Acquire acquire) {
-        return !acquire.waiter().isEmpty() || !acquire.witness().attempt().isEmpty();
+        return !acquire.waiter().isEmpty() || !acquire.evidence().attempt().isEmpty();
     }
 
     private static void appendArguments(Request.OnLock request, CommandArguments command) {
@@ -283,22 +283,22 @@ public final class Scripts {
                         .add(buildProposedLockEntry(acquire))
                         .add(acquire.keepMillis());
                 if (!plain) {
-                    appendExpiryEvidence(command, acquire.witness()).add(acquire.waiter());
+                    appendExpiryEvidence(command, acquire.evidence()).add(acquire.waiter());
                 }
             }
             case Request.Renew renew ->
                 appendExpiryEvidence(
                         command.add(RENEW)
                                 .add(renew.attempt())
-                                .add(renew.operation())
+                                .add(renew.sequenceNumber())
                                 .add(renew.leaseMillis())
                                 .add(renew.keepMillis())
                                 .add(formatToken(renew.token())),
-                        renew.witness());
+                        renew.evidence());
             case Request.Commit commit ->
                 command.add(COMMIT)
                         .add(commit.attempt())
-                        .add(commit.operation())
+                        .add(commit.sequenceNumber())
                         .add(commit.leaseMillis())
                         .add(commit.keepMillis())
                         .add(formatToken(commit.token()));
@@ -317,7 +317,9 @@ public final class Scripts {
                             .add(dirtyFlag(release.departure()));
                 }
                 if (named) {
-                    command.add(release.operation()).add(release.successor()).add(release.reserveMillis());
+                    command.add(release.sequenceNumber())
+                            .add(release.successor())
+                            .add(release.reserveMillis());
                 }
             }
             case Request.Keep keep ->
@@ -333,8 +335,8 @@ public final class Scripts {
                     command.add(READ_AND_QUEUE).add(observe.waiter()).add(observe.waiterMillis());
                 }
             }
-            case Request.Enlist enlist ->
-                command.add(JOIN_ROSTER).add(enlist.entry()).add(enlist.millis());
+            case Request.Register register ->
+                command.add(JOIN_ROSTER).add(register.entry()).add(register.millis());
             case Request.Withdraw withdraw -> command.add(LEAVE_QUEUE).add(withdraw.waiter());
         }
     }
@@ -356,19 +358,19 @@ public final class Scripts {
      * fencing token is large enough, and the last holder released the lock gracefully.
      */
     private static String buildProposedLockEntry(Request.Acquire acquire) {
-        return formatToken(acquire.hint())
+        return formatToken(acquire.proposedToken())
                 + ' '
                 + acquire.attempt()
                 + ' '
-                + acquire.operation()
+                + acquire.sequenceNumber()
                 + ' '
                 + acquire.leaseMillis()
                 + " 0 "
                 + acquire.attempt();
     }
 
-    private static CommandArguments appendExpiryEvidence(CommandArguments command, Request.Witness witness) {
-        return command.add(witness.attempt()).add(witness.operation()).add(witness.millis());
+    private static CommandArguments appendExpiryEvidence(CommandArguments command, Request.ExpiryEvidence witness) {
+        return command.add(witness.attempt()).add(witness.sequenceNumber()).add(witness.millis());
     }
 
     /**

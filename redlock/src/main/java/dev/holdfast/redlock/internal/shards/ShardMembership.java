@@ -458,7 +458,7 @@ final class ShardMembership {
                 onParticipationChanged.run();
             }
         };
-        return () -> roster.enlist(text, entryTtl, onRead, () -> {
+        return () -> roster.register(text, entryTtl, onRead, () -> {
             onEntryStoredByPartlyQuarantinedQuorum(writtenState, now);
             onRead.accept(Optional.empty());
         });

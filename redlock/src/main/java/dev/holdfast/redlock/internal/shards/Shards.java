@@ -41,7 +41,7 @@ public final class Shards implements AutoCloseable {
     /**
      * The maximum number of shards of a lock. A roster entry has one bit of a {@code long} for each shard.
      */
-    public static final int MOST = Long.SIZE;
+    public static final int MAX_SHARDS = Long.SIZE;
 
     private final String lockName;
     private final InternalRedlock redlock;
@@ -81,7 +81,7 @@ public final class Shards implements AutoCloseable {
     /**
      * Creates the shards of a lock. This process takes part only after {@link #start} and a poll by its application.
      *
-     * @param count the number of shards, from 2 to {@link #MOST}
+     * @param count the number of shards, from 2 to {@link #MAX_SHARDS}
      * @param machine the Kubernetes node on which this process runs; empty if unknown. A shard whose standby is on the
      *     same node as its owner gets a second standby
      * @param environment the environment that {@code redlock} uses
@@ -124,8 +124,8 @@ public final class Shards implements AutoCloseable {
 
     /** Returns the elections of the first {@code count} shards, and creates any that do not exist yet. */
     private synchronized List<InternalElection> electionsFor(int count) {
-        if (count < 2 || count > MOST) {
-            throw new IllegalArgumentException("shards is " + count + "; set 2 to " + MOST);
+        if (count < 2 || count > MAX_SHARDS) {
+            throw new IllegalArgumentException("shards is " + count + "; set 2 to " + MAX_SHARDS);
         }
 
         for (int shard = elections.size(); shard < count; shard++) {
@@ -219,7 +219,7 @@ public final class Shards implements AutoCloseable {
      * Changes the number of shards. This process first hands all its shards over. It takes new ones when the roster no
      * longer has a process with a different shard count.
      *
-     * @throws IllegalArgumentException unless the count is from 2 to {@link #MOST}
+     * @throws IllegalArgumentException unless the count is from 2 to {@link #MAX_SHARDS}
      */
     public void resize(int count) {
         membership.resize(electionsFor(count));

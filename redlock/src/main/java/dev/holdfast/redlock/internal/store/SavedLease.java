@@ -91,11 +91,11 @@ public record SavedLease(
         Voter voter = acknowledgement.voter();
         out.writeBoolean(voter != null);
         if (voter != null) {
-            out.writeByte(voter.place());
+            out.writeByte(voter.nodeIndex());
             out.writeUTF(voter.generation());
             out.writeByte(voter.members().places().size());
             for (Member member : voter.members().places()) {
-                out.writeLong(member.turn());
+                out.writeLong(member.epoch());
                 out.writeUTF(member.generation());
             }
         }

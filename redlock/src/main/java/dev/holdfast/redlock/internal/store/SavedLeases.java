@@ -42,7 +42,7 @@ public final class SavedLeases implements AutoCloseable {
     /**
      * The maximum length, in characters, of the note that {@code InternalLease.save} stores with a lease.
      */
-    public static final int LONGEST_NOTE = 2048;
+    public static final int MAX_NOTE_LENGTH = 2048;
 
     private final LeaseFile file;
     private final Closeable directoryLock;

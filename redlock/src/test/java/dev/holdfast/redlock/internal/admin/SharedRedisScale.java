@@ -122,7 +122,7 @@ class SharedRedisScale {
         List<Redlock> clients = new ArrayList<>();
         try (SharedRedis redis = new SharedRedis(executable, 3, users)) {
             print("users only", redis);
-            assertThat(new SharedNodes(withLease(admin(redis))).admit(new HashSet<>(names)))
+            assertThat(new MultiTenantNodes(withLease(admin(redis))).admit(new HashSet<>(names)))
                     .hasSize(NAMESPACES);
             for (String name : names) {
                 Redlock first = withLease(redis.set(name)).open("first-of-" + name);

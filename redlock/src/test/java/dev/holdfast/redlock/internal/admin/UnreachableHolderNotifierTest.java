@@ -47,7 +47,7 @@ class UnreachableHolderNotifierTest {
 
     private static Optional<Map<String, Long>> read(InternalRedlock engine) {
         CompletableFuture<Optional<Map<String, Long>>> read = new CompletableFuture<>();
-        engine.unreachableMarksRoster().enlist("", Duration.ZERO, read::complete);
+        engine.unreachableMarksRoster().register("", Duration.ZERO, read::complete);
         return read.join();
     }
 }

@@ -14,7 +14,7 @@ import dev.holdfast.redlock.election.Leadership;
 import dev.holdfast.redlock.internal.InternalRedlock;
 import dev.holdfast.redlock.internal.VirtualNodes;
 import dev.holdfast.redlock.internal.VirtualProcess;
-import dev.holdfast.redlock.internal.protocol.Standing;
+import dev.holdfast.redlock.internal.protocol.CandidatePriority;
 import dev.holdfast.redlock.internal.shards.Shards;
 import java.time.Duration;
 import java.util.List;
@@ -34,7 +34,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 class ActiveTermTest {
 
     private static final Duration LEASE = ofSeconds(10);
-    private static final Duration LONGEST_LEASE = ofSeconds(60);
+    private static final Duration MAX_LEASE = ofSeconds(60);
     private static final Duration LOCK_DELAY = ofSeconds(5);
     private static final Duration STEP = ofMillis(100);
     private static final Lock LOCK = lock(Optional.empty());
@@ -50,9 +50,8 @@ class ActiveTermTest {
 
     private InternalElection start(String pod) {
         VirtualProcess process = new VirtualProcess(nodes);
-        InternalElection election = new VirtualElection(
-                        nodes.client(pod, LONGEST_LEASE, process), LOCK, process, ElectionFault.NONE)
-                .election;
+        InternalElection election =
+                new VirtualElection(nodes.client(pod, MAX_LEASE, process), LOCK, process, ElectionFault.NONE).election;
         election.start();
         nodes.advance(ofSeconds(1));
         return election;
@@ -73,7 +72,7 @@ class ActiveTermTest {
             assertThat(standby.term()).isEmpty();
             assertThat(Duration.ofNanos(nodes.now() - began)).isLessThan(ofSeconds(60));
             nodes.advance(STEP);
-        } while (of.prolong().isPositive());
+        } while (of.extendValidity().isPositive());
         return Duration.ofNanos(nodes.now() - began);
     }
 
@@ -102,7 +101,7 @@ class ActiveTermTest {
     private void assertIsWaitedFor(ActiveTerm of) {
         for (int second = 0; second < 600; second++) {
             nodes.advance(ofSeconds(1));
-            assertThat(of.prolong()).isGreaterThan(ofSeconds(5));
+            assertThat(of.extendValidity()).isGreaterThan(ofSeconds(5));
             assertThat(standby.term()).isEmpty();
         }
         assertThat(of.handOverDuration()).isBetween(ofSeconds(599), ofSeconds(601));
@@ -134,10 +133,10 @@ class ActiveTermTest {
 
         leader.setAtFault(true);
         nodes.advance(ofSeconds(3));
-        Duration atFault = term.prolong();
+        Duration atFault = term.extendValidity();
         leader.setAtFault(false);
 
-        assertThat(term.prolong()).isGreaterThan(atFault);
+        assertThat(term.extendValidity()).isGreaterThan(atFault);
     }
 
     /** The supervisor kills its program a second before the validity ends. */
@@ -165,8 +164,8 @@ class ActiveTermTest {
 
     @ParameterizedTest
     @EnumSource(names = {"WORKS", "STARTING"})
-    void podOfACrashedWorkerGetsAGreaterTokenAfterLockDelay(Standing priority) {
-        leader.stand(priority);
+    void podOfACrashedWorkerGetsAGreaterTokenAfterLockDelay(CandidatePriority priority) {
+        leader.setPriority(priority);
         term.assign("w1");
         term.promise();
 
@@ -203,7 +202,7 @@ class ActiveTermTest {
         beginHandOver();
         for (int second = 0; second < 15; second++) {
             nodes.advance(ofSeconds(1));
-            assertThat(term.prolong()).isGreaterThan(ofSeconds(5));
+            assertThat(term.extendValidity()).isGreaterThan(ofSeconds(5));
         }
         assertThat(term.isHandingOver()).isTrue();
 
@@ -217,7 +216,7 @@ class ActiveTermTest {
         Duration validFor = beginHandOver();
 
         assertAbout(untilStandbyLeads(), validFor.plus(LOCK_DELAY));
-        assertThat(term.prolong()).isZero();
+        assertThat(term.extendValidity()).isZero();
     }
 
     /** Its worker polls, and then blocks. */
@@ -278,7 +277,7 @@ class ActiveTermTest {
 
         for (int seconds : List.of(1, 57, 2)) {
             nodes.advance(ofSeconds(seconds));
-            var isWaiting = standby.isBetterWaiting(Standing.FAILING);
+            var isWaiting = standby.isBetterWaiting(CandidatePriority.FAILING);
             nodes.advance(STEP);
             assertThat(isWaiting).isCompletedWithValue(seconds == 2);
         }
@@ -338,7 +337,7 @@ class ActiveTermTest {
         leader.addListener(_ -> new CompletableFuture<>());
         nodes.advance(term.promisedFor().plus(STEP));
 
-        lease.prolong(LEASE);
+        lease.extendValidity(LEASE);
 
         assertThat(lease.isHeld()).isTrue();
         assertThat(lease.promisedFor()).isZero();
@@ -346,12 +345,12 @@ class ActiveTermTest {
 
     @Test
     void termThatIsGivenUpHasLockDelayOnlyIfItsWorkerMayStillWork() {
-        leader.stand(Standing.FAILING);
-        standby.stand(Standing.STARTING);
+        leader.setPriority(CandidatePriority.FAILING);
+        standby.setPriority(CandidatePriority.STARTING);
         term.handOver(true);
         assertThat(untilStandbyLeads()).isBetween(LOCK_DELAY, LOCK_DELAY.plusSeconds(1));
 
-        leader.stand(Standing.WORKS);
+        leader.setPriority(CandidatePriority.WORKS);
         standby.term().orElseThrow().handOver(false);
         nodes.advance(ofSeconds(1));
         assertThat(leader.term()).isPresent();

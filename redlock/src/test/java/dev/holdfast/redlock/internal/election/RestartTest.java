@@ -286,7 +286,7 @@ class RestartTest {
         assertThat(view.term().remainingWorkerReservation(afterBeginning))
                 .isPositive()
                 .isLessThan(LOCK.leaseDuration());
-        assertThat(view.prolong()).isGreaterThan(promised);
+        assertThat(view.extendValidity()).isGreaterThan(promised);
     }
 
     @ParameterizedTest

@@ -15,12 +15,12 @@ import dev.holdfast.redlock.Redlock;
 import dev.holdfast.redlock.SystemEnvironment;
 import dev.holdfast.redlock.election.Election;
 import dev.holdfast.redlock.internal.AsyncAcquire;
-import dev.holdfast.redlock.internal.admin.ClusterBoard;
-import dev.holdfast.redlock.internal.admin.LockBar;
-import dev.holdfast.redlock.internal.admin.LockBar.Survey;
-import dev.holdfast.redlock.internal.admin.LockCensus;
+import dev.holdfast.redlock.internal.admin.ClusterReportExchange;
+import dev.holdfast.redlock.internal.admin.LockSnapshot;
+import dev.holdfast.redlock.internal.admin.PauseMarker;
+import dev.holdfast.redlock.internal.admin.PauseMarker.Survey;
 import dev.holdfast.redlock.internal.election.InternalElection;
-import dev.holdfast.redlock.internal.protocol.Standing;
+import dev.holdfast.redlock.internal.protocol.CandidatePriority;
 import dev.holdfast.redlock.redis.NodeSet;
 import dev.holdfast.redlock.redis.NodeSetAdmin;
 import java.io.IOException;
@@ -65,8 +65,8 @@ class ClustersOnRedisTest {
                         assertThat(client.nodeStatus().getFirst().reason()).startsWith(reason));
     }
 
-    private LockCensus census() {
-        return Objects.requireNonNull(new ClusterBoard("reader")
+    private LockSnapshot census() {
+        return Objects.requireNonNull(new ClusterReportExchange("reader")
                 .exchange(fra, Map.of(), Set.of("payments"), "")
                 .locks()
                 .get("payments"));
@@ -83,7 +83,7 @@ class ClustersOnRedisTest {
     }
 
     private static void pause(NodeSet set) {
-        LockBar bar = new LockBar("payments", "pause", new SystemEnvironment());
+        PauseMarker bar = new PauseMarker("payments", "pause", new SystemEnvironment());
         await().atMost(AWAIT_TIMEOUT).until(() -> bar.advance(set, _ -> true, Duration.ZERO), Survey::isBarred);
     }
 
@@ -167,7 +167,7 @@ class ClustersOnRedisTest {
         try (InternalElection works = new InternalElection(servers.client(dub, "payments-0"), LOCK);
                 InternalElection fails = new InternalElection(servers.client(dub, "failing"), LOCK);
                 InternalElection watches = new InternalElection(servers.client(dub, "watcher"), LOCK)) {
-            fails.stand(Standing.FAILING);
+            fails.setPriority(CandidatePriority.FAILING);
             watches.allow(Election.Condition.HEALTHY, false);
             List.of(works, fails, watches).forEach(InternalElection::start);
             String places = "ZCARD " + NodeKeys.of(fra).waitQueueKey("payments");
@@ -178,14 +178,14 @@ class ClustersOnRedisTest {
                     .command("ZADD " + NodeKeys.of(fra).waitQueueKey("payments")
                             + " 1 1000000000000000.p.1@expired.dub");
 
-            LockCensus census = census();
+            LockSnapshot census = census();
 
             assertThat(census.waiters()).containsExactly("payments-0.dub");
-            LockCensus.ShownLease shown = census.lease().orElseThrow();
+            LockSnapshot.ObservedLease shown = census.lease().orElseThrow();
             assertThat(shown.holder()).isEqualTo(new Holder("payments-0.fra", held.fencingToken()));
             assertThat(shown.length()).isEqualTo(LEASE);
             await().atMost(AWAIT_TIMEOUT)
-                    .until(() -> census().lease().orElseThrow().operation() > shown.operation());
+                    .until(() -> census().lease().orElseThrow().sequenceNumber() > shown.sequenceNumber());
         }
     }
 
@@ -196,17 +196,17 @@ class ClustersOnRedisTest {
         awaitAllVoting(client);
         pause(fra);
 
-        assertThat(LockBar.lift(dub, "payments")).isTrue();
+        assertThat(PauseMarker.lift(dub, "payments")).isTrue();
         assertThat(census().pausing()).containsExactly("fra");
         assertThat(client.acquire(LOCK, Duration.ZERO)).isInstanceOf(Acquisition.Kept.class);
 
         pause(dub);
         assertThat(census().bars()).containsExactly(Set.of("fra", "dub"));
-        LockBar.lift(fra, "payments");
+        PauseMarker.lift(fra, "payments");
         assertThat(census().pausing()).containsExactly("dub");
         assertThat(client.acquire(LOCK, Duration.ZERO)).isInstanceOf(Acquisition.Kept.class);
 
-        LockBar.lift(dub, "payments");
+        PauseMarker.lift(dub, "payments");
         assertThat(census().bars()).isEmpty();
         assertThat(lease(client.acquire(LOCK, AWAIT_TIMEOUT)).isHeld()).isTrue();
     }
@@ -218,7 +218,7 @@ class ClustersOnRedisTest {
         assertThat(census().pausing()).containsExactly("dub");
 
         // Its name is a part of the names that stay.
-        assertThat(LockBar.lift(servers.set("fra", "dub-2", "west-dub"), "payments"))
+        assertThat(PauseMarker.lift(servers.set("fra", "dub-2", "west-dub"), "payments"))
                 .isTrue();
 
         assertThat(census().bars()).isEmpty();

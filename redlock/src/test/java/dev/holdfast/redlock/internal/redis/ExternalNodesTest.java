@@ -14,11 +14,11 @@ import dev.holdfast.redlock.NodeStatus.State;
 import dev.holdfast.redlock.Redlock;
 import dev.holdfast.redlock.SystemEnvironment;
 import dev.holdfast.redlock.internal.admin.NodeInspector;
-import dev.holdfast.redlock.internal.protocol.ExternalNode.Look;
-import dev.holdfast.redlock.internal.protocol.ExternalNode.Sight;
+import dev.holdfast.redlock.internal.protocol.ExternalNode.Probe;
+import dev.holdfast.redlock.internal.protocol.ExternalNode.ProbeResult;
 import dev.holdfast.redlock.internal.protocol.FailureCause;
+import dev.holdfast.redlock.internal.protocol.ProbeResults;
 import dev.holdfast.redlock.internal.protocol.Reply;
-import dev.holdfast.redlock.internal.protocol.Sights;
 import dev.holdfast.redlock.redis.NodeSet;
 import dev.holdfast.redlock.redis.NodeSet.Endpoint;
 import dev.holdfast.redlock.redis.NodeSetAdmin;
@@ -169,9 +169,10 @@ class ExternalNodesTest {
             servers.address(0)
                     .routeTo(servers.server(0).endpoint(), servers.newServer().endpoint());
 
-            Sight sight = externalNodeProbe.probe(new Look("nonce", true, List.of(Look.NOBODY), 0, "", List.of()));
+            ProbeResult probeResult =
+                    externalNodeProbe.probe(new Probe("nonce", true, List.of(Probe.NOBODY), 0, "", List.of()));
 
-            assertThat(sight.status()).isEqualTo(new Reply.NoVote(Sights.SEVERAL_SERVERS));
+            assertThat(probeResult.status()).isEqualTo(new Reply.NoVote(ProbeResults.SEVERAL_SERVERS));
         }
     }
 

@@ -4,11 +4,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import dev.holdfast.redlock.SystemEnvironment;
+import dev.holdfast.redlock.internal.admin.MultiTenantNodes;
+import dev.holdfast.redlock.internal.admin.MultiTenantNodes.Outcome;
 import dev.holdfast.redlock.internal.admin.NodeLoad;
-import dev.holdfast.redlock.internal.admin.SharedNodes;
-import dev.holdfast.redlock.internal.admin.SharedNodes.Outcome;
 import dev.holdfast.redlock.internal.admin.SharedQuarantine;
-import dev.holdfast.redlock.internal.protocol.ExternalNode.Look;
+import dev.holdfast.redlock.internal.protocol.ExternalNode.Probe;
 import dev.holdfast.redlock.internal.protocol.Reply;
 import dev.holdfast.redlock.redis.NodeSet;
 import java.io.IOException;
@@ -49,16 +49,16 @@ class ForgottenConnectionsTest {
     @Test
     void onlyOnePollOfAnExternalNodeFails() {
         try (ExternalNodeProbe externalNodeProbe = new ExternalNodeProbe(servers.set(), 0, new SystemEnvironment())) {
-            assertThat(poll(externalNodeProbe, true)).isInstanceOf(Reply.Forgotten.class);
+            assertThat(poll(externalNodeProbe, true)).isInstanceOf(Reply.PossibleDataLoss.class);
             proxy.blackholeOpenConnections();
             assertThat(poll(externalNodeProbe, false)).isInstanceOf(Reply.Unreachable.class);
-            assertThat(poll(externalNodeProbe, true)).isInstanceOf(Reply.Forgotten.class);
+            assertThat(poll(externalNodeProbe, true)).isInstanceOf(Reply.PossibleDataLoss.class);
         }
     }
 
     private static Reply poll(ExternalNodeProbe externalNodeProbe, boolean connects) {
         return externalNodeProbe
-                .probe(new Look("nonce", connects, List.of(Look.NOBODY), 1000, "", List.of()))
+                .probe(new Probe("nonce", connects, List.of(Probe.NOBODY), 1000, "", List.of()))
                 .status();
     }
 
@@ -68,7 +68,8 @@ class ForgottenConnectionsTest {
             for (Set<String> uids : List.of(Set.of("before"), Set.of("after"))) {
                 quarantine.watch(uids);
                 await().atMost(ExternalServers.AWAIT_TIMEOUT)
-                        .until(() -> new SharedNodes(managed).voting(uids).equals(List.of(new Outcome.Done<>(uids))));
+                        .until(() ->
+                                new MultiTenantNodes(managed).voting(uids).equals(List.of(new Outcome.Done<>(uids))));
                 proxy.blackholeOpenConnections();
             }
         }

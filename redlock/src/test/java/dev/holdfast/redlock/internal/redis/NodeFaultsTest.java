@@ -90,7 +90,9 @@ class NodeFaultsTest {
             slow.delay(250);
 
             // The timeout of this request is a tenth of its lease.
-            node.send(new Request.Acquire("a", "x@a", 1, 100, 0, new Request.Witness("", 0, 0), "", 7), replies::add);
+            node.send(
+                    new Request.Acquire("a", "x@a", 1, 100, 0, new Request.ExpiryEvidence("", 0, 0), "", 7),
+                    replies::add);
             node.flush();
             node.send(new Request.Status("second"), replies::add);
             node.flush();

@@ -114,7 +114,7 @@ class OverloadTest {
         for (int i = 0; i < 200; i++) {
             replies.add(queue(new Request.Observe("key-" + i, "", 0), order));
         }
-        Request.Witness nothing = new Request.Witness("", 0, 0);
+        Request.ExpiryEvidence nothing = new Request.ExpiryEvidence("", 0, 0);
         replies.add(queue(new Request.Renew("leader", "x@a", 1, 10_000, 0, nothing, 7), order));
 
         node.flush();

@@ -46,7 +46,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 @MethodSource("versions")
 class ReleasedNodeDataTest {
 
-    private static final Duration LONGEST_LEASE = Duration.ofMinutes(10);
+    private static final Duration MAX_LEASE = Duration.ofMinutes(10);
 
     private static final Pattern DELETED_AT =
             Pattern.compile("((?:PXAT|PEXPIREAT\r\n\\$\\d+\r\n[^\r]+)\r\n\\$13\r\n)(\\d{13})");
@@ -205,8 +205,7 @@ class ReleasedNodeDataTest {
                 "--appendfsync",
                 "always");
         largestToken = Long.parseLong(stored(":max")[0]);
-        NodeSet set =
-                NodeSet.managed("kept", data.uid(), List.of(server.endpoint()), LONGEST_LEASE, true, Security.none());
+        NodeSet set = NodeSet.managed("kept", data.uid(), List.of(server.endpoint()), MAX_LEASE, true, Security.none());
         redlock = RedisEngines.open(set, Optional.empty(), "new", clock, RedlockObserver.NONE)
                 .start();
         await().until(() -> redlock.nodeStatus().getFirst().state() == NodeStatus.State.VOTING);
@@ -270,7 +269,7 @@ class ReleasedNodeDataTest {
     @Test
     void heldKeyIsRefusedUntilItsLeaseEnds() throws Exception {
         Holder keeper = new Holder(data.keeper(), Long.parseLong(stored("order-7")[0]));
-        for (Duration step : List.of(Duration.ZERO, LONGEST_LEASE.minusSeconds(5))) {
+        for (Duration step : List.of(Duration.ZERO, MAX_LEASE.minusSeconds(5))) {
             clock.skip(step);
             assertThat(tryOnce("orders/order-7"))
                     .isInstanceOfSatisfying(
@@ -278,7 +277,7 @@ class ReleasedNodeDataTest {
                             held -> assertThat(held.holder()).isEqualTo(keeper));
         }
 
-        clock.skip(LONGEST_LEASE.dividedBy(10)); // More than clocks may differ.
+        clock.skip(MAX_LEASE.dividedBy(10)); // More than clocks may differ.
 
         assertThat(tryOnce("orders/order-7"))
                 .isInstanceOfSatisfying(
@@ -308,7 +307,7 @@ class ReleasedNodeDataTest {
     @Test
     void keyStaysKeptAfterKeepFor() throws Exception {
         assertThat(tryOnce("orders/daily/report")).isInstanceOf(Acquisition.Kept.class);
-        clock.skip(LONGEST_LEASE.multipliedBy(2));
+        clock.skip(MAX_LEASE.multipliedBy(2));
         assertThat(tryOnce("orders/daily/report")).isInstanceOf(Acquisition.Kept.class);
     }
 
@@ -325,7 +324,7 @@ class ReleasedNodeDataTest {
         assertThat(entries).containsExactlyElementsOf(data.entries());
     }
 
-    private static Reply.Observed entry(long number, String attempt, long operation, long leaseMillis) {
-        return new Reply.Observed(new LockRecord(attempt, operation, leaseMillis), number, 0);
+    private static Reply.Observed entry(long number, String attempt, long sequenceNumber, long leaseMillis) {
+        return new Reply.Observed(new LockRecord(attempt, sequenceNumber, leaseMillis), number, 0);
     }
 }

@@ -43,11 +43,11 @@ class RosterOnRedisTest {
 
     private static Optional<Map<String, Long>> enlistOnce(Roster roster, String entry) {
         CompletableFuture<Optional<Map<String, Long>>> read = new CompletableFuture<>();
-        roster.enlist(entry, STAYS, read::complete);
+        roster.register(entry, STAYS, read::complete);
         return read.join();
     }
 
-    private static Map<String, Long> enlist(Roster roster, String entry) {
+    private static Map<String, Long> register(Roster roster, String entry) {
         return await().atMost(PATIENCE)
                 .until(() -> enlistOnce(roster, entry), Optional::isPresent)
                 .orElseThrow();
@@ -62,10 +62,10 @@ class RosterOnRedisTest {
         assertThat(news.tryAcquire(nodes, PATIENCE.toSeconds(), TimeUnit.SECONDS))
                 .isTrue();
 
-        assertThat(enlist(other.roster(LOCK), "b 1")).containsOnlyKeys("b 1");
+        assertThat(register(other.roster(LOCK), "b 1")).containsOnlyKeys("b 1");
 
         assertThat(news.tryAcquire(PATIENCE.toSeconds(), TimeUnit.SECONDS)).isTrue();
-        assertThat(enlist(watched, "a 1")).containsOnlyKeys("a 1", "b 1");
+        assertThat(register(watched, "a 1")).containsOnlyKeys("a 1", "b 1");
     }
 
     @Test
@@ -76,7 +76,7 @@ class RosterOnRedisTest {
             assertShared(a, servers.client("b"));
 
             servers.server(0).kill();
-            assertThat(enlist(a.roster(LOCK), "a 2")).containsKey("a 2");
+            assertThat(register(a.roster(LOCK), "a 2")).containsKey("a 2");
 
             servers.server(1).kill();
             assertThat(enlistOnce(a.roster(LOCK), "a 3")).isEmpty();
@@ -98,15 +98,15 @@ class RosterOnRedisTest {
             }
             try (LockNode node = RedisEngines.connect(redis.set("a"), Optional.empty(), new SystemEnvironment())
                     .getFirst()) {
-                AtomicLong operation = new AtomicLong();
+                AtomicLong sequenceNumber = new AtomicLong();
                 await().atMost(PATIENCE)
-                        .until(() -> together(node, renewal(operation)).equals(List.of(new Reply.Done())));
+                        .until(() -> together(node, renewal(sequenceNumber)).equals(List.of(new Reply.Done())));
                 call(operator, "CONFIG", "SET", "maxmemory", "1");
 
-                Request entry = new Request.Enlist("orders#pods", "c 1", STAYS.toMillis());
+                Request entry = new Request.Register("orders#pods", "c 1", STAYS.toMillis());
                 List<Reply> replies = await().atMost(PATIENCE)
                         .until(
-                                () -> together(node, entry, renewal(operation), entry),
+                                () -> together(node, entry, renewal(sequenceNumber), entry),
                                 all -> all.stream().noneMatch(Reply.Unreachable.class::isInstance));
 
                 Reply refused = new Reply.NoVote(Failures.OUT_OF_MEMORY_MESSAGE);
@@ -115,9 +115,9 @@ class RosterOnRedisTest {
         }
     }
 
-    private static Request renewal(AtomicLong operation) {
-        Request.Witness nothing = new Request.Witness("", 0, 0);
-        return new Request.Renew("orders", "x@a", operation.incrementAndGet(), 60_000, 0, nothing, 5);
+    private static Request renewal(AtomicLong sequenceNumber) {
+        Request.ExpiryEvidence nothing = new Request.ExpiryEvidence("", 0, 0);
+        return new Request.Renew("orders", "x@a", sequenceNumber.incrementAndGet(), 60_000, 0, nothing, 5);
     }
 
     /** Requests before one flush leave in one call. */

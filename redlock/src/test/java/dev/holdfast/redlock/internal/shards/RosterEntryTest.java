@@ -21,7 +21,7 @@ class RosterEntryTest {
                 Integer.toHexString(random.nextInt()),
                 random.nextLong(Long.MAX_VALUE),
                 random.nextLong(Long.MAX_VALUE),
-                random.nextInt(2, Shards.MOST + 1),
+                random.nextInt(2, Shards.MAX_SHARDS + 1),
                 List.of(MemberState.values()).get(random.nextInt(MemberState.values().length)),
                 random.nextLong(),
                 random.nextLong(),

@@ -50,7 +50,7 @@ class ShardPlanTest {
                             "p" + pod, "m" + random.nextInt(3), random.nextInt(5), allTake || random.nextInt(3) > 0))
                     .toList();
             int owning = random.nextInt(1, members.size() + 3);
-            List<String> owners = IntStream.range(0, random.nextInt(2, Shards.MOST + 1))
+            List<String> owners = IntStream.range(0, random.nextInt(2, Shards.MAX_SHARDS + 1))
                     .mapToObj(_ -> random.nextInt(8) == 0 ? NO_POD : "p" + random.nextInt(owning))
                     .toList();
             try {

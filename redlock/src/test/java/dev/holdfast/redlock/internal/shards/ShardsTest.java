@@ -35,7 +35,7 @@ class ShardsTest {
     private final RedisCluster cluster = new RedisCluster(3, LEASE);
     private final List<Shards> pods = new ArrayList<>();
     private final List<AtomicLong> tokens =
-            Stream.generate(AtomicLong::new).limit(Shards.MOST).toList();
+            Stream.generate(AtomicLong::new).limit(Shards.MAX_SHARDS).toList();
     private final List<String> violations = new CopyOnWriteArrayList<>();
 
     ShardsTest() throws Exception {}

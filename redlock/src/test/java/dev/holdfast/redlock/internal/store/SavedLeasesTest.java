@@ -84,7 +84,7 @@ class SavedLeasesTest {
 
     @Test
     void thousandLeasesWithTheLongestNotesAreKept() throws IOException {
-        leave(1000, "x".repeat(SavedLeases.LONGEST_NOTE));
+        leave(1000, "x".repeat(SavedLeases.MAX_NOTE_LENGTH));
 
         assertThat(left()).isEqualTo(1000);
         assertThat(left()).isEqualTo(1000);
@@ -95,7 +95,7 @@ class SavedLeasesTest {
 
     @Test
     void fileStopsGrowingAtItsLargestSize() throws IOException {
-        leave(3000, "x".repeat(SavedLeases.LONGEST_NOTE));
+        leave(3000, "x".repeat(SavedLeases.MAX_NOTE_LENGTH));
 
         assertThat(Files.size(directory.resolve("leases"))).isEqualTo(LeaseFile.MAX_FILE_BYTES);
         assertThat(problems).singleElement().asString().contains("largest size");

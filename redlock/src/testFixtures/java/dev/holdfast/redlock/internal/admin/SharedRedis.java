@@ -40,7 +40,7 @@ public final class SharedRedis implements AutoCloseable {
         folder = Files.createTempDirectory("holdfast-shared");
         Path acl = Files.writeString(folder.resolve("users.acl"), NodeUser.file(users));
         List<String> all = new ArrayList<>(List.of("--aclfile", acl.toString()));
-        SharedNodes.SETTINGS.forEach(line -> all.addAll(List.of(("--" + line).split(" ", -1))));
+        MultiTenantNodes.SETTINGS.forEach(line -> all.addAll(List.of(("--" + line).split(" ", -1))));
         if (options.length == 0) {
             Files.write(folder.resolve("functions.rdb"), Functions.file(new byte[0]));
             Files.setPosixFilePermissions(folder, PosixFilePermissions.fromString("r-xr-xr-x"));
@@ -71,8 +71,8 @@ public final class SharedRedis implements AutoCloseable {
         return new NodeUser("ns:" + namespace, Rights.FUNCTIONS, namespace, List.of(NodeUser.hash(namespace)));
     }
 
-    public SharedNodes admin() {
-        return new SharedNodes(set("cluster", "operator", "operator-secret"));
+    public MultiTenantNodes admin() {
+        return new MultiTenantNodes(set("cluster", "operator", "operator-secret"));
     }
 
     /** The node set as a sidecar of the namespace uses it. */

@@ -35,9 +35,9 @@ final class ShardSimulation {
 
     private final long seed;
     private final List<VirtualPod> pods = new ArrayList<>();
-    private final long[] tokens = new long[Shards.MOST];
-    private final @Nullable VirtualPod[] owners = new VirtualPod[Shards.MOST];
-    private final long[] lostAt = new long[Shards.MOST];
+    private final long[] tokens = new long[Shards.MAX_SHARDS];
+    private final @Nullable VirtualPod[] owners = new VirtualPod[Shards.MAX_SHARDS];
+    private final long[] lostAt = new long[Shards.MAX_SHARDS];
     private int moves;
     private long longestGap;
 

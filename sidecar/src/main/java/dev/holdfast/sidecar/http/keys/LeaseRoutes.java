@@ -167,7 +167,7 @@ public final class LeaseRoutes {
             throw new BadRequestException("the key was acquired without pinFor; renew it without pinFor too");
         }
         CompletableFuture<Renewal> renewed = pin == null
-                ? lease.renew(body.leaseDuration(LeaseTiming.LONGEST))
+                ? lease.renew(body.leaseDuration(LeaseTiming.MAX_LEASE))
                 : lease.onlyKey().orElseThrow().extendPin(pin.atMost(), pin.atLeast());
         call.whenReady(renewed, renewal -> {
             if (pin != null && renewal instanceof Renewal.Missed missed) {

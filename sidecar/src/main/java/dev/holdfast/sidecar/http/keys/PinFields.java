@@ -18,14 +18,14 @@ record PinFields(Duration atMost, Duration atLeast) {
      * @throws BadRequestException if a time is out of range, or the request also has a field of an ordinary lease
      */
     static Optional<PinFields> parse(RequestParams body) {
-        Optional<Duration> atMost = body.optionalDuration("pinFor", LeaseTiming.SHORTEST, MAX_PIN);
+        Optional<Duration> atMost = body.optionalDuration("pinFor", LeaseTiming.MIN_LEASE, MAX_PIN);
         Duration atLeast = body.optionalDuration("pinAtLeast", Duration.ZERO, KeyLease.MAX_KEEP_LOCKED_AFTER_RELEASE)
                 .orElse(Duration.ZERO);
         if (atLeast.compareTo(atMost.orElse(Duration.ZERO)) > 0) {
             throw new BadRequestException("pinAtLeast needs a pinFor that is at least as long");
         }
         if (atMost.isPresent()
-                && (body.leaseDuration(LeaseTiming.LONGEST).isPresent()
+                && (body.leaseDuration(LeaseTiming.MAX_LEASE).isPresent()
                         || body.optionalBoolean("autoRenew").isPresent())) {
             throw new BadRequestException("pinFor replaces leaseDuration and autoRenew; leave those out");
         }

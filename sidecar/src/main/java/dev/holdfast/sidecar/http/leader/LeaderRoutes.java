@@ -4,7 +4,7 @@ import dev.holdfast.contract.LockMode;
 import dev.holdfast.redlock.Tick;
 import dev.holdfast.redlock.election.Leadership;
 import dev.holdfast.redlock.internal.election.InternalElection;
-import dev.holdfast.redlock.internal.protocol.Standing;
+import dev.holdfast.redlock.internal.protocol.CandidatePriority;
 import dev.holdfast.sidecar.http.locks.ElectionEventDispatcher;
 import dev.holdfast.sidecar.http.locks.LeaderLock;
 import dev.holdfast.sidecar.http.locks.LockState;
@@ -123,7 +123,7 @@ public final class LeaderRoutes {
     private static void handleHasStandbyRequest(Call call, LeaderLock lock) {
         RequestParams.parseQuery(call);
         call.whenReady(
-                lock.election().isBetterWaiting(Standing.IDLE),
+                lock.election().isBetterWaiting(CandidatePriority.IDLE),
                 isWaiting -> call.respond(200, new JsonObject().put("hasStandby", isWaiting)));
     }
 

@@ -5,7 +5,7 @@ import dev.holdfast.redlock.election.ElectionEvent;
 import dev.holdfast.redlock.election.Leadership;
 import dev.holdfast.redlock.internal.election.ActiveTerm;
 import dev.holdfast.redlock.internal.election.InternalElection;
-import dev.holdfast.redlock.internal.protocol.Standing;
+import dev.holdfast.redlock.internal.protocol.CandidatePriority;
 import dev.holdfast.redlock.internal.shards.Shards;
 import dev.holdfast.sidecar.http.server.Call;
 import dev.holdfast.sidecar.http.server.DisconnectDetector;
@@ -47,14 +47,14 @@ public final class LockWorkers implements WorkerHost {
      * How long this pod stops campaigning, at most, when one worker resigns while another of its workers wants the
      * lock. The delay lets other pods go first, because this pod's remaining workers may be about to exit too.
      */
-    private static final Duration MAX_STAND_DOWN_IF_OTHER_WORKER_IN_POD_WANTS_LOCK = Duration.ofMillis(500);
+    private static final Duration MAX_STAND_DOWN_WITH_WAITER = Duration.ofMillis(500);
 
     /**
      * How many times a CPU-starved pod checks for a standby that is not starved, before it also hands over to a starved
      * one. It checks once per second. Starvation makes workers look unresponsive, so two starved pods would otherwise
      * pass their locks back and forth, which takes all their CPU.
      */
-    private static final int MAX_CHECKS_BEFORE_HANDING_OVER_TO_CPU_STARVED_POD = 30;
+    private static final int MAX_CHECKS_FOR_STARVED_POD = 30;
 
     private final Context context;
     private final BooleanSupplier isCpuStarved;
@@ -244,9 +244,7 @@ public final class LockWorkers implements WorkerHost {
                 .filter(worker -> workerCoordinator.isTermWantedByOtherWorker(worker.id()))
                 .isPresent();
         return othersWait
-                ? Optional.of(min(
-                        requested.orElse(MAX_STAND_DOWN_IF_OTHER_WORKER_IN_POD_WANTS_LOCK),
-                        MAX_STAND_DOWN_IF_OTHER_WORKER_IN_POD_WANTS_LOCK))
+                ? Optional.of(min(requested.orElse(MAX_STAND_DOWN_WITH_WAITER), MAX_STAND_DOWN_WITH_WAITER))
                 : requested;
     }
 
@@ -358,10 +356,10 @@ public final class LockWorkers implements WorkerHost {
             return; // With overloaded Redis nodes, the previous check may still be in flight.
         }
         isCheckForStandbyPodInFlight = true;
-        boolean needsUnstarvedStandby = isCpuStarved.getAsBoolean()
-                && checksForStandbyPodWhileCpuStarved++ < MAX_CHECKS_BEFORE_HANDING_OVER_TO_CPU_STARVED_POD;
+        boolean needsUnstarvedStandby =
+                isCpuStarved.getAsBoolean() && checksForStandbyPodWhileCpuStarved++ < MAX_CHECKS_FOR_STARVED_POD;
         firstElection
-                .isBetterWaiting(needsUnstarvedStandby ? Standing.DEGRADED : Standing.FAILING)
+                .isBetterWaiting(needsUnstarvedStandby ? CandidatePriority.DEGRADED : CandidatePriority.FAILING)
                 .thenAccept(isWaiting -> runLater(() -> {
                     isCheckForStandbyPodInFlight = false;
                     result.accept(isWaiting);

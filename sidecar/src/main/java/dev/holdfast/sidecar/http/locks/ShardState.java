@@ -51,7 +51,7 @@ public final class ShardState {
      * For each shard, the fencing token of the last term whose work the application has finished. That term is being
      * released, so responses omit it.
      */
-    private final long[] fencingTokenOfLastFinishedTermByShard = new long[Shards.MOST];
+    private final long[] fencingTokenOfLastFinishedTermByShard = new long[Shards.MAX_SHARDS];
 
     private volatile CompletableFuture<Boolean> rosterJoinFuture = new CompletableFuture<>();
 

@@ -145,7 +145,7 @@ public final class RequestParams {
     public Optional<Duration> leaseDuration(Duration max) {
         return optionalDuration(
                 "leaseDuration",
-                LeaseTiming.SHORTEST,
+                LeaseTiming.MIN_LEASE,
                 max,
                 ". No lease exceeds the maxLeaseDuration of the lock or its node set. To hold a key for longer, renew its lease in time"
                         + " with POST /v1/leases/{leaseId}/renew, or acquire it with \"autoRenew\":true. Otherwise raise the"

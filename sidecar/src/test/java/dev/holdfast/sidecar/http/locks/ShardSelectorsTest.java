@@ -17,7 +17,7 @@ class ShardSelectorsTest {
     @Test
     void rangesOfEachCountAreEvenAndCoverEachHashOnce() {
         BigInteger hashes = BigInteger.TWO.pow(64);
-        for (int count = 2; count <= LockFile.MOST_SHARDS; count++) {
+        for (int count = 2; count <= LockFile.MAX_SHARDS; count++) {
             List<String> selectors = ShardSelectors.of(count);
             BigInteger share = hashes.divide(BigInteger.valueOf(count));
             BigInteger covered = BigInteger.ZERO;

@@ -10,7 +10,7 @@ import java.time.Duration;
  * <p>Within one priority, waiters go in the order of their preference rank, from 0 to {@link #LAST_PREFERENCE}, in the
  * same way.
  */
-public enum Standing {
+public enum CandidatePriority {
     /** The waiter's application is working. This is the highest priority. */
     WORKS(0, 24),
     /** The waiter's application is working, but lacks CPU or has crashed repeatedly. */
@@ -63,7 +63,7 @@ public enum Standing {
      */
     private final double queueOffsetStepsPerPreferenceRank;
 
-    Standing(double steps, double queueOffsetStepsPerPreferenceRank) {
+    CandidatePriority(double steps, double queueOffsetStepsPerPreferenceRank) {
         this.queueOffsetInSteps = steps;
         this.queueOffsetStepsPerPreferenceRank = queueOffsetStepsPerPreferenceRank;
     }
@@ -90,8 +90,8 @@ public enum Standing {
      * Whether the waiter at this queue position has a higher priority than {@link #FAILING}. Both arguments are in
      * microseconds.
      */
-    public static boolean couldWork(long place, long wallMicros) {
-        return place < FAILING.queuePositionBehindHigherPriorities(wallMicros);
+    public static boolean couldWork(long queuePosition, long wallMicros) {
+        return queuePosition < FAILING.queuePositionBehindHigherPriorities(wallMicros);
     }
 
     /**

@@ -4,9 +4,9 @@ import dev.holdfast.redlock.Environment;
 import dev.holdfast.redlock.Lock;
 import dev.holdfast.redlock.NodeStatus;
 import dev.holdfast.redlock.Tick;
+import dev.holdfast.redlock.internal.admin.MultiTenantNodes.Outcome;
 import dev.holdfast.redlock.internal.admin.PauseScript.NodePauseState;
 import dev.holdfast.redlock.internal.admin.PauseScript.UnpausedSlot;
-import dev.holdfast.redlock.internal.admin.SharedNodes.Outcome;
 import dev.holdfast.redlock.internal.redis.NodeResolver;
 import dev.holdfast.redlock.redis.NodeSet;
 import dev.holdfast.redlock.redis.NodeSetAdmin;
@@ -42,7 +42,7 @@ import java.util.stream.IntStream;
  * <p>A slot is paused when a quorum of voting nodes has the marker and no holder's record (step 1 or 4). Any two
  * quorums overlap, so no lease can then be valid.
  */
-public final class LockBar {
+public final class PauseMarker {
 
     /**
      * How often held slots are polled for a release. A released slot is reserved for the successor only briefly, so the
@@ -78,7 +78,7 @@ public final class LockBar {
      *
      * @param successor the name to which holders should release the lock
      */
-    public LockBar(String lock, String successor, Environment environment) {
+    public PauseMarker(String lock, String successor, Environment environment) {
         this(lock, Lock.MOST_HOLDERS, successor, environment);
     }
 
@@ -86,11 +86,11 @@ public final class LockBar {
      * Prepares to pause a sharded lock, covering every shard that it could have. See the constructor for the
      * parameters.
      */
-    public static LockBar ofShards(String lock, String successor, Environment environment) {
-        return new LockBar(lock, MAX_SHARDS, successor, environment);
+    public static PauseMarker ofShards(String lock, String successor, Environment environment) {
+        return new PauseMarker(lock, MAX_SHARDS, successor, environment);
     }
 
-    private LockBar(String lock, int slots, String successor, Environment environment) {
+    private PauseMarker(String lock, int slots, String successor, Environment environment) {
         this.slotCount = slots;
         this.lock = lock;
         this.successorThatHoldersReleaseTo = successor;
@@ -141,7 +141,7 @@ public final class LockBar {
         List<Map<Integer, SlotObservation>> before = observationsByNode;
         Set<Integer> spared = heldSlots;
         Tick began = environment.now();
-        List<Outcome<NodeObservation>> outcomes = SharedNodes.callEachNode(set, resolver, (node, connection) -> {
+        List<Outcome<NodeObservation>> outcomes = MultiTenantNodes.callEachNode(set, resolver, (node, connection) -> {
             PauseScript script = new PauseScript(set, node, connection, lock);
             Map<Integer, SlotObservation> known = node < before.size() ? before.get(node) : Map.of();
             NodeObservation nodeObservation =
@@ -281,7 +281,7 @@ public final class LockBar {
      * Like {@link #lift(NodeSet, String)}, with a resolver for the host names of the Redis nodes.
      */
     public static boolean lift(NodeSet set, Optional<NodeResolver> resolver, String lock) {
-        return SharedNodes.callEachNode(
+        return MultiTenantNodes.callEachNode(
                         set,
                         resolver,
                         (node, connection) -> new PauseScript(set, node, connection, lock)

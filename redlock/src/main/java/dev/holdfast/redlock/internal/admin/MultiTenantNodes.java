@@ -33,7 +33,7 @@ import redis.clients.jedis.resps.AccessControlUser;
  * user. A call connects to all nodes in parallel, and blocks for at most 20 seconds. Most calls return one
  * {@link Outcome} per node, by node index. Every call except {@link #admit} is safe to repeat.
  */
-public final class SharedNodes {
+public final class MultiTenantNodes {
 
     /**
      * Lines for the nodes' {@code redis.conf} that limit the size of commands. A server buffers an incoming command in
@@ -67,14 +67,14 @@ public final class SharedNodes {
      * @param nodes the Redis nodes, with the operator's credentials. All sets on them use the same {@code maxLease} and
      *     {@code durable}
      */
-    public SharedNodes(NodeSet nodes) {
+    public MultiTenantNodes(NodeSet nodes) {
         this(nodes, Optional.empty());
     }
 
     /**
-     * Like {@link #SharedNodes(NodeSet)}, with a resolver for the host names of the Redis nodes.
+     * Like {@link #MultiTenantNodes(NodeSet)}, with a resolver for the host names of the Redis nodes.
      */
-    public SharedNodes(NodeSet nodes, Optional<NodeResolver> resolver) {
+    public MultiTenantNodes(NodeSet nodes, Optional<NodeResolver> resolver) {
         this.nodes = nodes;
         this.resolver = resolver;
     }

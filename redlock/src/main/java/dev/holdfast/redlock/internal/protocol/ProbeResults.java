@@ -1,7 +1,7 @@
 package dev.holdfast.redlock.internal.protocol;
 
-import dev.holdfast.redlock.internal.protocol.ExternalNode.Look;
-import dev.holdfast.redlock.internal.protocol.ExternalNode.Sight;
+import dev.holdfast.redlock.internal.protocol.ExternalNode.Probe;
+import dev.holdfast.redlock.internal.protocol.ExternalNode.ProbeResult;
 import dev.holdfast.redlock.internal.protocol.ExternalNode.Voter;
 import dev.holdfast.redlock.internal.protocol.Members.Member;
 import java.util.List;
@@ -13,7 +13,7 @@ import java.util.stream.Stream;
  * The latest probe result of each external Redis node, and the conclusions from all of them about whose votes count.
  * Strictly for use by the engine and its nodes. Immutable.
  */
-public final class Sights {
+public final class ProbeResults {
 
     /**
      * The reason that is reported for a node if new connections to its address reach different servers.
@@ -31,44 +31,47 @@ public final class Sights {
                     + " server, and check that the address leads to the same server everywhere";
 
     private final SafetyRules rules;
-    private final List<Sight> probeResults;
+    private final List<ProbeResult> probeResults;
     private final List<Optional<Voter>> acceptedVotersByNode;
     private final String serversFingerprint;
 
     /**
      * Determines which Redis servers may vote, from one probe result for each node.
      *
-     * @param sights the probe results, in node order
+     * @param probeResults the probe results, in node order
      */
-    public Sights(List<Sight> sights) {
-        this(SafetyRules.DEFAULT, sights);
+    public ProbeResults(List<ProbeResult> probeResults) {
+        this(SafetyRules.DEFAULT, probeResults);
     }
 
-    Sights(SafetyRules rules, List<Sight> sights) {
+    ProbeResults(SafetyRules rules, List<ProbeResult> probeResults) {
         this.rules = rules;
-        this.probeResults = List.copyOf(sights);
-        List<String> generations = resultsWithResponse().map(Sight::generation).toList();
-        this.serversFingerprint = generations.size() < sights.size() ? "" : String.join(",", generations);
+        this.probeResults = List.copyOf(probeResults);
+        List<String> generations =
+                resultsWithResponse().map(ProbeResult::generation).toList();
+        this.serversFingerprint = generations.size() < probeResults.size() ? "" : String.join(",", generations);
         this.acceptedVotersByNode = nodeIndexes()
-                .mapToObj(place -> voter(place).filter(voter -> !isReplaced(voter) && !isMembershipUnconfirmed(voter)))
+                .mapToObj(nodeIndex ->
+                        voter(nodeIndex).filter(voter -> !isReplaced(voter) && !isMembershipUnconfirmed(voter)))
                 .toList();
     }
 
     /** Returns a human-readable reason why the server at this node index has no vote; empty if it votes. */
-    public String objection(int place) {
-        return switch (probeResultAt(place).status()) {
-            case Reply.Admitted _ when acceptedVoter(place).isPresent() -> "";
-            case Reply.Admitted _ -> failureCause(place).isPresent() ? REPLACED_REASON : UNCONFIRMED_REASON;
-            case Reply.Forgotten _ when isInUseByAnotherServer(place) -> NODE_INDEX_IN_USE_REASON;
-            case Reply.Forgotten _
+    public String objection(int nodeIndex) {
+        return switch (probeResultAt(nodeIndex).status()) {
+            case Reply.Admitted _ when acceptedVoter(nodeIndex).isPresent() -> "";
+            case Reply.Admitted _ -> failureCause(nodeIndex).isPresent() ? REPLACED_REASON : UNCONFIRMED_REASON;
+            case Reply.PossibleDataLoss _ when isInUseByAnotherServer(nodeIndex) -> NODE_INDEX_IN_USE_REASON;
+            case Reply.PossibleDataLoss _
             when hasEnoughVotersToReplaceServer() -> "in quarantine, as it may have lost its data";
-            case Reply.Forgotten _
+            case Reply.PossibleDataLoss _
             when serversFingerprint().isEmpty() ->
                 "too few other Redis nodes vote, so this one waits until all of them answer";
-            case Reply.Forgotten _ -> "in quarantine for twice maxLeaseDuration, as too few other Redis nodes vote";
+            case Reply.PossibleDataLoss _ ->
+                "in quarantine for twice maxLeaseDuration, as too few other Redis nodes vote";
             case Reply.NoVote(var reason) -> reason;
             case Reply.Unreachable(var reason) -> reason;
-            default -> throw new IllegalStateException("not a status: " + probeResultAt(place));
+            default -> throw new IllegalStateException("not a status: " + probeResultAt(nodeIndex));
         };
     }
 
@@ -76,13 +79,13 @@ public final class Sights {
      * Returns the failure cause if the server at this node index has no vote because of another server with the same
      * index.
      */
-    public Optional<FailureCause> failureCause(int place) {
-        return probeResultAt(place).status() instanceof Reply.Forgotten && isInUseByAnotherServer(place)
+    public Optional<FailureCause> failureCause(int nodeIndex) {
+        return probeResultAt(nodeIndex).status() instanceof Reply.PossibleDataLoss && isInUseByAnotherServer(nodeIndex)
                 ? Optional.of(FailureCause.IN_USE)
-                : voter(place).filter(this::isReplaced).map(_ -> FailureCause.REPLACED);
+                : voter(nodeIndex).filter(this::isReplaced).map(_ -> FailureCause.REPLACED);
     }
 
-    public Sight probeResultAt(int nodeIndex) {
+    public ProbeResult probeResultAt(int nodeIndex) {
         return probeResults.get(nodeIndex);
     }
 
@@ -90,19 +93,23 @@ public final class Sights {
         return IntStream.range(0, probeResults.size());
     }
 
-    private Stream<Sight> resultsWithResponse() {
-        return probeResults.stream().filter(sight -> !sight.generation().isEmpty());
+    private Stream<ProbeResult> resultsWithResponse() {
+        return probeResults.stream()
+                .filter(probeResult -> !probeResult.generation().isEmpty());
     }
 
     private Optional<Voter> voter(int nodeIndex) {
-        Sight sight = probeResultAt(nodeIndex);
-        return sight.status() instanceof Reply.Admitted admitted
-                ? Optional.of(new Voter(nodeIndex, admitted.generation(), sight.members()))
+        ProbeResult probeResult = probeResultAt(nodeIndex);
+        return probeResult.status() instanceof Reply.Admitted admitted
+                ? Optional.of(new Voter(nodeIndex, admitted.generation(), probeResult.members()))
                 : Optional.empty();
     }
 
     private Stream<Voter> otherVoters(Voter excluded) {
-        return nodeIndexes().filter(place -> place != excluded.place()).boxed().flatMap(place -> voter(place).stream());
+        return nodeIndexes()
+                .filter(nodeIndex -> nodeIndex != excluded.nodeIndex())
+                .boxed()
+                .flatMap(nodeIndex -> voter(nodeIndex).stream());
     }
 
     /**
@@ -112,7 +119,7 @@ public final class Sights {
     private boolean isReplaced(Voter server) {
         return otherVoters(server)
                 .anyMatch(other ->
-                        rules.isReplaced(server.member(), other.members().memberAt(server.place())));
+                        rules.isReplaced(server.member(), other.members().memberAt(server.nodeIndex())));
     }
 
     /**
@@ -127,16 +134,18 @@ public final class Sights {
      * </ul>
      */
     private boolean isMembershipUnconfirmed(Voter server) {
-        int place = server.place();
+        int nodeIndex = server.nodeIndex();
         boolean mustBootstrap = !serversFingerprint.isEmpty()
                 && otherVoters(server).count() + 1 < rules.votersNeededToReplaceServer(probeResults.size());
         return (mustBootstrap
                         && !resultsWithResponse()
-                                .allMatch(
-                                        sight -> sight.members().memberAt(place).equals(server.member())))
+                                .allMatch(probeResult -> probeResult
+                                        .members()
+                                        .memberAt(nodeIndex)
+                                        .equals(server.member())))
                 || otherVoters(server)
                         .anyMatch(other -> rules.isMembershipUnconfirmed(
-                                        server.member(), other.members().memberAt(place), other.member())
+                                        server.member(), other.members().memberAt(nodeIndex), other.member())
                                 && !isReplaced(other));
     }
 
@@ -154,7 +163,8 @@ public final class Sights {
      */
     public boolean isMembershipConfirmed(Voter server) {
         long records = otherVoters(server)
-                .filter(other -> other.members().memberAt(server.place()).equals(server.member()) && !isReplaced(other))
+                .filter(other ->
+                        other.members().memberAt(server.nodeIndex()).equals(server.member()) && !isReplaced(other))
                 .count();
         return records >= rules.votersNeededToReplaceServer(probeResults.size()) && !isReplaced(server);
     }
@@ -177,8 +187,9 @@ public final class Sights {
      * anew, with a longer quarantine.
      */
     public boolean hasEnoughVotersToReplaceServer() {
-        long voters =
-                nodeIndexes().filter(place -> acceptedVoter(place).isPresent()).count();
+        long voters = nodeIndexes()
+                .filter(nodeIndex -> acceptedVoter(nodeIndex).isPresent())
+                .count();
         return voters >= rules.votersNeededToReplaceServer(probeResults.size());
     }
 
@@ -189,8 +200,12 @@ public final class Sights {
     public boolean isInUseByAnotherServer(int nodeIndex) {
         String generation = probeResultAt(nodeIndex).generation();
         return resultsWithResponse()
-                .anyMatch(sight -> sight.inUse().contains(nodeIndex)
-                        && !sight.members().memberAt(nodeIndex).generation().equals(generation));
+                .anyMatch(probeResult -> probeResult.inUse().contains(nodeIndex)
+                        && !probeResult
+                                .members()
+                                .memberAt(nodeIndex)
+                                .generation()
+                                .equals(generation));
     }
 
     /**
@@ -199,7 +214,7 @@ public final class Sights {
      */
     public Members latestMembers() {
         return resultsWithResponse()
-                .map(Sight::members)
+                .map(ProbeResult::members)
                 .reduce(Members.noServersRecorded(probeResults.size()), Members::merge);
     }
 
@@ -209,8 +224,8 @@ public final class Sights {
      */
     public boolean hasNoRivalMemberInSameEpoch(int nodeIndex, Member member) {
         return resultsWithResponse()
-                .map(sight -> sight.members().memberAt(nodeIndex))
-                .allMatch(recorded -> recorded.turn() != member.turn() || recorded.equals(member));
+                .map(probeResult -> probeResult.members().memberAt(nodeIndex))
+                .allMatch(recorded -> recorded.epoch() != member.epoch() || recorded.equals(member));
     }
 
     /**
@@ -226,16 +241,16 @@ public final class Sights {
 
     /**
      * For each node index, the generation (the id of a Redis server and its data) that this process reaches there, or
-     * {@link Look#NOBODY} if it reaches no server that is accepted as that node. See {@link Look#reached}.
+     * {@link Probe#NOBODY} if it reaches no server that is accepted as that node. See {@link Probe#reached}.
      */
     public List<String> generationsOfReachedServers() {
         return nodeIndexes()
-                .mapToObj(place ->
-                        probeResultAt(place).status() instanceof Reply.Forgotten loss && !isInUseByAnotherServer(place)
-                                ? loss.nonce()
-                                : acceptedVoter(place)
-                                        .map(voter -> voter.member().generation())
-                                        .orElse(Look.NOBODY))
+                .mapToObj(nodeIndex -> probeResultAt(nodeIndex).status() instanceof Reply.PossibleDataLoss loss
+                                && !isInUseByAnotherServer(nodeIndex)
+                        ? loss.nonce()
+                        : acceptedVoter(nodeIndex)
+                                .map(voter -> voter.member().generation())
+                                .orElse(Probe.NOBODY))
                 .toList();
     }
 
@@ -252,6 +267,7 @@ public final class Sights {
         Members latest = latestMembers();
         List<String> recorded = latest.places().stream().map(Member::generation).toList();
         return recorded.equals(generationsOfReachedServers())
-                && probeResults.stream().allMatch(sight -> sight.members().equals(latest));
+                && probeResults.stream()
+                        .allMatch(probeResult -> probeResult.members().equals(latest));
     }
 }

@@ -3,8 +3,8 @@ package dev.holdfast.redlock.internal.admin;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
 
-import dev.holdfast.redlock.internal.admin.ClusterBoard.Name;
-import dev.holdfast.redlock.internal.admin.ClusterBoard.Reading;
+import dev.holdfast.redlock.internal.admin.ClusterReportExchange.Name;
+import dev.holdfast.redlock.internal.admin.ClusterReportExchange.Reading;
 import dev.holdfast.redlock.internal.redis.ClusterServers;
 import dev.holdfast.redlock.internal.redis.NodeKeys;
 import dev.holdfast.redlock.internal.redis.RedisProcess;
@@ -24,7 +24,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 
 /** The reports of clusters, and who gets a name, on real servers. */
 @Timeout(60)
-class ClusterBoardTest {
+class ClusterReportExchangeTest {
 
     private static final Name OWN = new Name.Own();
     private static final Name OPEN = new Name.Open();
@@ -33,11 +33,11 @@ class ClusterBoardTest {
     @AutoClose
     private final ClusterServers servers;
 
-    private final ClusterBoard original = new ClusterBoard("original");
+    private final ClusterReportExchange original = new ClusterReportExchange("original");
     /** Its identity comes first, so it would win each tie. */
-    private final ClusterBoard copy = new ClusterBoard("copy");
+    private final ClusterReportExchange copy = new ClusterReportExchange("copy");
 
-    ClusterBoardTest() throws IOException {
+    ClusterReportExchangeTest() throws IOException {
         servers = new ClusterServers(RedisProcess.anyExecutable(), 3);
     }
 
@@ -45,12 +45,12 @@ class ClusterBoardTest {
         return RedisProcess.executables();
     }
 
-    private Name round(ClusterBoard board, String replaces) {
+    private Name round(ClusterReportExchange board, String replaces) {
         return board.exchange(servers.set("fra", "dub"), Map.of(), Set.of(), replaces)
                 .name();
     }
 
-    private List<Name> rounds(ClusterBoard board, int times) {
+    private List<Name> rounds(ClusterReportExchange board, int times) {
         return Stream.generate(() -> round(board, "")).limit(times).toList();
     }
 
@@ -62,7 +62,7 @@ class ClusterBoardTest {
             NodeSet dub = these.setOn(List.of(0, 1, 3), "dub", "fra");
             these.server(0).command("SET " + NodeKeys.of(dub).clusterReportKey("dub") + " \"no \\xff report\"");
             these.server(1).command("LPUSH " + NodeKeys.of(dub).clusterReportKey("dub") + " list");
-            ClusterBoard other = new ClusterBoard("other");
+            ClusterReportExchange other = new ClusterReportExchange("other");
             other.exchange(dub, Map.of(), Set.of(), "");
             assertThat(other.exchange(dub, Map.of("payments", "note"), Set.of(), "")
                             .name())
@@ -96,7 +96,7 @@ class ClusterBoardTest {
         for (int node = 0; node < 2; node++) {
             servers.server(node).restart();
             assertThat(rounds(copy, 3)).containsOnly(TAKEN);
-            assertThat(rounds(new ClusterBoard("copy"), 3)).containsOnly(TAKEN);
+            assertThat(rounds(new ClusterReportExchange("copy"), 3)).containsOnly(TAKEN);
         }
         servers.server(2).restart();
         assertThat(rounds(copy, 3)).containsOnly(TAKEN);
@@ -143,7 +143,8 @@ class ClusterBoardTest {
     void ofTwoThatWriteAtOnceExactlyOneGetsTheName() {
         for (int race = 0; race < 15; race++) {
             servers.nextSet();
-            List<ClusterBoard> boards = List.of(new ClusterBoard("one"), new ClusterBoard("two"));
+            List<ClusterReportExchange> boards =
+                    List.of(new ClusterReportExchange("one"), new ClusterReportExchange("two"));
             boards.forEach(board -> round(board, ""));
 
             CompletableFuture<List<Name>> one = CompletableFuture.supplyAsync(() -> rounds(boards.getFirst(), 2));
@@ -172,7 +173,7 @@ class ClusterBoardTest {
     @Test
     void badArgumentsSayWhatToDo() {
         assertThatIllegalArgumentException()
-                .isThrownBy(() -> new ClusterBoard("two words"))
+                .isThrownBy(() -> new ClusterReportExchange("two words"))
                 .withMessageContaining("use 1 to 64 letters");
         assertThatIllegalArgumentException()
                 .isThrownBy(() -> original.exchange(servers.set(), Map.of(), Set.of(), ""))

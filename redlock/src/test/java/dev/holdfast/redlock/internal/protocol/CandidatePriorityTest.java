@@ -26,7 +26,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Who cannot work lets others go first, and takes the lock if none of them does. */
-class StandingTest {
+class CandidatePriorityTest {
 
     private static final Duration LEASE = Duration.ofSeconds(10);
     private static final Duration MOMENT = Duration.ofMillis(50);
@@ -40,17 +40,17 @@ class StandingTest {
         final List<Acquisition> refusals = new ArrayList<>();
         final InternalRedlock client;
         final InternalContender contender;
-        Standing standing;
+        CandidatePriority priority;
 
-        Candidate(InternalRedlock client, Lock lock, Standing standing) {
+        Candidate(InternalRedlock client, Lock lock, CandidatePriority priority) {
             this.client = client;
-            this.standing = standing;
+            this.priority = priority;
             this.contender = client.contend(lock, Contender.FOREVER, this);
         }
 
-        void stand(Standing now) {
-            standing = now;
-            contender.stand(now);
+        void setPriority(CandidatePriority now) {
+            priority = now;
+            contender.setPriority(now);
         }
 
         @Override
@@ -66,20 +66,20 @@ class StandingTest {
         }
     }
 
-    private Candidate candidate(String name, Standing standing) {
-        return candidate(name, LOCK, standing);
+    private Candidate candidate(String name, CandidatePriority priority) {
+        return candidate(name, LOCK, priority);
     }
 
-    private Candidate candidate(String name, Lock lock, Standing standing) {
-        Candidate candidate = new Candidate(nodes.client(name, LEASE), lock, standing);
-        candidate.stand(standing);
+    private Candidate candidate(String name, Lock lock, CandidatePriority priority) {
+        Candidate candidate = new Candidate(nodes.client(name, LEASE), lock, priority);
+        candidate.setPriority(priority);
         candidate.contender.start();
         nodes.advance(MOMENT);
         return candidate;
     }
 
     private Lease held() {
-        return candidate("holder", Standing.WORKS).lease.getNow(null);
+        return candidate("holder", CandidatePriority.WORKS).lease.getNow(null);
     }
 
     static LongStream seeds() {
@@ -91,17 +91,17 @@ class StandingTest {
     @MethodSource("seeds")
     void bestCandidateAcquiresAfterEachReleaseOrCrash(long seed) {
         Random random = new Random(seed);
-        Standing[] all = Standing.values();
-        Candidate holder = candidate("holder", Standing.WORKS);
+        CandidatePriority[] all = CandidatePriority.values();
+        Candidate holder = candidate("holder", CandidatePriority.WORKS);
         List<Candidate> waiting = new ArrayList<>(IntStream.range(0, 2 + random.nextInt(6))
                 .mapToObj(i -> candidate("p" + i, all[random.nextInt(all.length)]))
                 .toList());
 
         while (!waiting.isEmpty()) {
-            waiting.get(random.nextInt(waiting.size())).stand(all[random.nextInt(all.length)]);
+            waiting.get(random.nextInt(waiting.size())).setPriority(all[random.nextInt(all.length)]);
             nodes.advance(Duration.ofMillis(2 + random.nextInt(2000)));
-            Standing best = waiting.stream()
-                    .map(one -> one.standing)
+            CandidatePriority best = waiting.stream()
+                    .map(one -> one.priority)
                     .min(Comparator.naturalOrder())
                     .orElseThrow();
             if (random.nextBoolean()) {
@@ -114,23 +114,23 @@ class StandingTest {
 
             List<Candidate> holders =
                     waiting.stream().filter(one -> one.lease.isDone()).toList();
-            assertThat(holders).extracting(one -> one.standing).containsExactly(best);
+            assertThat(holders).extracting(one -> one.priority).containsExactly(best);
             holder = holders.getFirst();
             waiting.remove(holder);
         }
     }
 
     @ParameterizedTest
-    @EnumSource(Standing.class)
-    void onlyCandidateAcquiresAtOnce(Standing standing) {
-        assertThat(candidate("alone", standing).lease).isDone();
+    @EnumSource(CandidatePriority.class)
+    void onlyCandidateAcquiresAtOnce(CandidatePriority priority) {
+        assertThat(candidate("alone", priority).lease).isDone();
     }
 
     @Test
     void worseCandidateAcquiresAfterTheHeadStartIfTheBetterOneDoesNot() {
         Lease first = held();
         nodes.client("asleep", LEASE).contend(LOCK, Contender.FOREVER, _ -> {}).start(Duration.ofHours(1));
-        Candidate leaving = candidate("leaving", Standing.LEAVING);
+        Candidate leaving = candidate("leaving", CandidatePriority.LEAVING);
 
         first.release();
         nodes.advance(LONGEST_HEAD_START);
@@ -145,8 +145,8 @@ class StandingTest {
     @ValueSource(ints = {1, 30, 150})
     void betterCandidateGoesFirstWhenResponsesAreSlow(int millis) {
         Lease first = held();
-        Candidate failing = candidate("failing", Standing.FAILING);
-        Candidate works = new Candidate(nodes.client("works", LEASE), LOCK, Standing.WORKS);
+        Candidate failing = candidate("failing", CandidatePriority.FAILING);
+        Candidate works = new Candidate(nodes.client("works", LEASE), LOCK, CandidatePriority.WORKS);
         works.contender.start(Duration.ofMillis(500));
         nodes.advance(MOMENT);
         nodes.respondAfter(Duration.ofMillis(millis));
@@ -161,7 +161,7 @@ class StandingTest {
     @Test
     void onlyCandidateWaitsForItsPollAndNotForTheHeadStart() {
         Lease first = held();
-        Candidate failing = candidate("failing", Standing.FAILING);
+        Candidate failing = candidate("failing", CandidatePriority.FAILING);
         Duration responseTime = Duration.ofMillis(150);
         nodes.respondAfter(responseTime);
         nodes.server(0).reachable(false);
@@ -176,7 +176,7 @@ class StandingTest {
     @Test
     void waiterWithoutAStandingGoesFirstAndIsNotDelayed() {
         Lease first = held();
-        Candidate starting = candidate("starting", Standing.STARTING);
+        Candidate starting = candidate("starting", CandidatePriority.STARTING);
         CompletableFuture<Acquisition> plain = acquireAsync(nodes.client("plain", LEASE), LOCK, Contender.FOREVER);
         nodes.advance(MOMENT);
 
@@ -190,9 +190,9 @@ class StandingTest {
     @Test
     void namedSuccessorGoesFirstWhateverItsStanding() {
         Lease first = held();
-        candidate("works", Standing.WORKS);
-        Candidate named = candidate("named", Standing.WORKS);
-        named.stand(Standing.FAILING);
+        candidate("works", CandidatePriority.WORKS);
+        Candidate named = candidate("named", CandidatePriority.WORKS);
+        named.setPriority(CandidatePriority.FAILING);
         nodes.advance(MOMENT);
 
         first.release("named", Lease.Departure.IN_ORDER);
@@ -202,11 +202,11 @@ class StandingTest {
     }
 
     @ParameterizedTest
-    @EnumSource(Standing.class)
-    void holderFindsAnAskingWaiterBehindOthersIfItIsBetterThanIdle(Standing standing) {
-        Candidate holder = candidate("holder", Standing.IDLE);
-        candidate("not-asking", Standing.WORKS);
-        candidate("asking", standing).contender.stand(standing, Standing.LAST_PREFERENCE, true);
+    @EnumSource(CandidatePriority.class)
+    void holderFindsAnAskingWaiterBehindOthersIfItIsBetterThanIdle(CandidatePriority priority) {
+        Candidate holder = candidate("holder", CandidatePriority.IDLE);
+        candidate("not-asking", CandidatePriority.WORKS);
+        candidate("asking", priority).contender.setPriority(priority, CandidatePriority.LAST_PREFERENCE, true);
         nodes.advance(MOMENT);
         nodes.server(0).reachable(false);
 
@@ -214,12 +214,13 @@ class StandingTest {
         nodes.advance(Duration.ofSeconds(2));
 
         assertThat(found)
-                .isCompletedWithValue(Optional.of("asking").filter(_ -> standing.compareTo(Standing.IDLE) < 0));
+                .isCompletedWithValue(
+                        Optional.of("asking").filter(_ -> priority.compareTo(CandidatePriority.IDLE) < 0));
     }
 
     @Test
     void queueOfAThousandIsNotListed() {
-        Candidate holder = candidate("holder", Standing.IDLE);
+        Candidate holder = candidate("holder", CandidatePriority.IDLE);
         for (int i = 0; i < 3000; i++) {
             nodes.server(i % 3).write(new Request.Observe(LOCK.name(), "0." + i / 3 + ".asking@pod", 60_000));
         }
@@ -235,7 +236,8 @@ class StandingTest {
         Lock lock = new Lock("payments", LEASE, Duration.ZERO, Optional.empty(), 3, true);
 
         assertThat(List.of("a", "b", "c"))
-                .map(name -> candidate(name, lock, Standing.STARTING).lease.getNow(null))
+                .map(name ->
+                        candidate(name, lock, CandidatePriority.STARTING).lease.getNow(null))
                 .extracting(Lease::slot)
                 .containsExactlyInAnyOrder(0, 1, 2);
     }
@@ -245,19 +247,19 @@ class StandingTest {
         nodes.server(0).reachable(false);
         nodes.server(1).reachable(false);
 
-        Candidate starting = candidate("starting", Standing.STARTING);
+        Candidate starting = candidate("starting", CandidatePriority.STARTING);
         nodes.advance(Duration.ofSeconds(2));
 
         assertThat(starting.refusals).first().isInstanceOf(Acquisition.NoQuorum.class);
     }
 
     @ParameterizedTest
-    @EnumSource(Standing.class)
-    void holderSeesOnlyBetterWaiters(Standing waiter) {
-        Candidate holder = candidate("holder", Standing.WORKS);
+    @EnumSource(CandidatePriority.class)
+    void holderSeesOnlyBetterWaiters(CandidatePriority waiter) {
+        Candidate holder = candidate("holder", CandidatePriority.WORKS);
         candidate("waiter", waiter);
 
-        for (Standing own : Standing.values()) {
+        for (CandidatePriority own : CandidatePriority.values()) {
             CompletableFuture<Boolean> answer = holder.client.isBetterWaiting(LOCK, 0, own);
             nodes.advance(MOMENT);
             assertThat(answer).as("for %s", own).isCompletedWithValue(waiter.compareTo(own) < 0);

@@ -2,8 +2,8 @@ package dev.holdfast.redlock.internal.admin;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.holdfast.redlock.internal.admin.LockCensus.ShownLease;
-import dev.holdfast.redlock.internal.admin.LockCensus.StoredLockState;
+import dev.holdfast.redlock.internal.admin.LockSnapshot.ObservedLease;
+import dev.holdfast.redlock.internal.admin.LockSnapshot.StoredLockState;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -18,7 +18,7 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 /** Properties of a census, for seeded random contents of nodes. */
-class LockCensusTest {
+class LockSnapshotTest {
 
     private static final long NOW = 1_800_000_000_000L;
     private static final long LEVEL = 1_000_000_000_000_000L;
@@ -41,8 +41,8 @@ class LockCensusTest {
         return new StoredLockState(text, List.of(), Set.of(), NOW);
     }
 
-    private static StoredLockState held(String attempt, long number, long operation) {
-        return entry("%016d %s %d 2000 0 %s".formatted(number, attempt, operation, attempt));
+    private static StoredLockState held(String attempt, long number, long sequenceNumber) {
+        return entry("%016d %s %d 2000 0 %s".formatted(number, attempt, sequenceNumber, attempt));
     }
 
     private int anyQuorum() {
@@ -63,7 +63,7 @@ class LockCensusTest {
                     2 * quorum - 1 - nodes.size(), entry(NO_LEASES.get(random.nextInt(NO_LEASES.size())))));
             Collections.shuffle(nodes, random);
 
-            Optional<ShownLease> lease = LockCensus.of(nodes, quorum).lease();
+            Optional<ObservedLease> lease = LockSnapshot.of(nodes, quorum).lease();
 
             assertThat(lease.isPresent()).as("%s", nodes).isEqualTo(numbers.size() >= quorum);
             lease.ifPresent(shown -> {
@@ -71,7 +71,7 @@ class LockCensusTest {
                 assertThat(shown.holder().pod()).isEqualTo("a.b.fra");
                 assertThat(numbers.stream().filter(number -> number >= token)).hasSizeGreaterThanOrEqualTo(quorum);
                 assertThat(numbers.stream().filter(number -> number > token)).hasSizeLessThan(quorum);
-                assertThat(shown.operation()).isEqualTo(10L + Collections.max(numbers));
+                assertThat(shown.sequenceNumber()).isEqualTo(10L + Collections.max(numbers));
                 assertThat(shown.length()).isEqualTo(Duration.ofSeconds(2));
             });
         }
@@ -95,7 +95,7 @@ class LockCensusTest {
                 nodes.add(new StoredLockState("", queue, Set.of(), NOW));
             }
 
-            assertThat(LockCensus.of(nodes, 2).waiters()).as("%s", nodes).isEqualTo(expected);
+            assertThat(LockSnapshot.of(nodes, 2).waiters()).as("%s", nodes).isEqualTo(expected);
         }
     }
 
@@ -111,7 +111,7 @@ class LockCensusTest {
                             .collect(Collectors.toSet()))
                     .toList();
 
-            LockCensus census = LockCensus.of(
+            LockSnapshot census = LockSnapshot.of(
                     bars.stream()
                             .map(by -> new StoredLockState("", List.of(), by, NOW))
                             .toList(),
@@ -141,11 +141,11 @@ class LockCensusTest {
             StoredLockState bad =
                     new StoredLockState(damaged(good.entry()), List.of(damaged(NOW + "000.p.1@b.dub")), Set.of(), NOW);
 
-            assertThat(LockCensus.of(List.of(bad, good, good), 2).lease().map(ShownLease::holder))
+            assertThat(LockSnapshot.of(List.of(bad, good, good), 2).lease().map(ObservedLease::holder))
                     .as("%s", bad)
-                    .isEqualTo(LockCensus.of(List.of(good), 1).lease().map(ShownLease::holder))
+                    .isEqualTo(LockSnapshot.of(List.of(good), 1).lease().map(ObservedLease::holder))
                     .isPresent();
-            LockCensus census = LockCensus.of(List.of(bad, bad, bad), 2);
+            LockSnapshot census = LockSnapshot.of(List.of(bad, bad, bad), 2);
             assertThat(Stream.concat(
                             census.waiters().stream(),
                             census.lease().stream().map(lease -> lease.holder().pod())))

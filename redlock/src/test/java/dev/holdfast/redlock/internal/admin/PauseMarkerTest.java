@@ -10,8 +10,8 @@ import dev.holdfast.redlock.NodeStatus;
 import dev.holdfast.redlock.Redlock;
 import dev.holdfast.redlock.SystemEnvironment;
 import dev.holdfast.redlock.election.Leadership;
-import dev.holdfast.redlock.internal.admin.LockBar.Remaining;
-import dev.holdfast.redlock.internal.admin.LockBar.Survey;
+import dev.holdfast.redlock.internal.admin.PauseMarker.Remaining;
+import dev.holdfast.redlock.internal.admin.PauseMarker.Survey;
 import dev.holdfast.redlock.internal.election.InternalElection;
 import dev.holdfast.redlock.internal.lease.InternalLease;
 import dev.holdfast.redlock.internal.redis.ExternalServers;
@@ -28,13 +28,13 @@ import org.junit.jupiter.api.Timeout;
 
 /** Clients that know nothing of bars, on real nodes. */
 @Timeout(90)
-class LockBarTest {
+class PauseMarkerTest {
 
     private static final Duration LEASE = Duration.ofSeconds(2);
     private static final Duration PATIENCE = Duration.ofSeconds(30);
     private static final Lock LOCK = Lock.named("payments", LEASE);
 
-    private final LockBar bar = new LockBar("payments", "pause", new SystemEnvironment());
+    private final PauseMarker bar = new PauseMarker("payments", "pause", new SystemEnvironment());
 
     private Survey advanceUntil(NodeSet set, boolean mayDisplace, Predicate<Survey> wanted) {
         return await().atMost(PATIENCE)
@@ -67,7 +67,7 @@ class LockBarTest {
                     .isNotInstanceOf(Acquisition.Acquired.class);
             assertThat(leads(waiter)).isFalse();
 
-            assertThat(LockBar.lift(cluster.set(), "payments")).isTrue();
+            assertThat(PauseMarker.lift(cluster.set(), "payments")).isTrue();
 
             await().atMost(PATIENCE).until(() -> leads(waiter));
             assertThat(((Leadership.Leading) waiter.leadership()).fencingToken())
@@ -97,7 +97,7 @@ class LockBarTest {
                             .allMatch(node -> node.state() == NodeStatus.State.VOTING));
             await().atMost(PATIENCE).until(() -> client.acquire(LOCK, Duration.ZERO) instanceof Acquisition.Kept);
 
-            LockBar.lift(cluster.set(), "payments");
+            PauseMarker.lift(cluster.set(), "payments");
             assertThat(acquire(client).fencingToken()).isGreaterThan(lease.fencingToken());
         }
     }
@@ -114,7 +114,7 @@ class LockBarTest {
             advanceUntil(servers.set(), false, Survey::isBarred);
 
             assertThat(other.acquire(LOCK, Duration.ZERO)).isInstanceOf(Acquisition.Kept.class);
-            assertThat(LockBar.lift(servers.set(), "payments")).isTrue();
+            assertThat(PauseMarker.lift(servers.set(), "payments")).isTrue();
             assertThat(acquire(other).isHeld()).isTrue();
         }
     }

@@ -3,7 +3,7 @@ package dev.holdfast.redlock.internal.admin;
 import static dev.holdfast.redlock.internal.admin.NodeCalls.command;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import dev.holdfast.redlock.internal.admin.LockCensus.StoredLockState;
+import dev.holdfast.redlock.internal.admin.LockSnapshot.StoredLockState;
 import dev.holdfast.redlock.internal.redis.Handshake;
 import dev.holdfast.redlock.internal.redis.NodeConnection;
 import dev.holdfast.redlock.internal.redis.NodeKeys;
@@ -30,7 +30,7 @@ import redis.clients.jedis.Protocol.Command;
  * the clone finds the original's report, however old, it writes no report of its own, until an administrator declares
  * that the clone replaces the original.
  */
-public final class ClusterBoard {
+public final class ClusterReportExchange {
 
     private static final int SERVER_ID_LENGTH = 12;
 
@@ -63,7 +63,7 @@ public final class ClusterBoard {
      * @param identity distinguishes this cluster from a clone with the same name
      * @throws IllegalArgumentException unless the identity consists of 1 to 64 letters, digits, '_' and '-'
      */
-    public ClusterBoard(String identity) {
+    public ClusterReportExchange(String identity) {
         if (!ClusterReport.IDENTITY_PATTERN.matcher(identity).matches()) {
             throw new IllegalArgumentException(
                     "identity \"" + identity + "\" of a cluster: use 1 to 64 letters, digits, '_' and '-'");
@@ -107,7 +107,7 @@ public final class ClusterBoard {
             Name name,
             List<Optional<Reached>> servers,
             Map<String, ClusterReport> reports,
-            Map<String, LockCensus> locks) {}
+            Map<String, LockSnapshot> locks) {}
 
     /**
      * A Redis server process that this cluster has reached. Its id is the start of its {@code run_id}, as in
@@ -249,11 +249,12 @@ public final class ClusterBoard {
                         (one, other) -> one.age().compareTo(other.age()) <= 0 ? one : other));
     }
 
-    private static Map<String, LockCensus> summarizeLocks(Set<String> locks, List<NodeResponse> responses, int quorum) {
+    private static Map<String, LockSnapshot> summarizeLocks(
+            Set<String> locks, List<NodeResponse> responses, int quorum) {
         return locks.stream()
                 .collect(Collectors.toUnmodifiableMap(
                         Function.identity(),
-                        lock -> LockCensus.of(
+                        lock -> LockSnapshot.of(
                                 responses.stream()
                                         .flatMap(nodeResponse -> Stream.ofNullable(nodeResponse.locks.get(lock)))
                                         .toList(),

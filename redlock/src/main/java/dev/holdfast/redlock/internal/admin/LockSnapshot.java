@@ -1,7 +1,7 @@
 package dev.holdfast.redlock.internal.admin;
 
 import dev.holdfast.redlock.Acquisition.Holder;
-import dev.holdfast.redlock.internal.protocol.Standing;
+import dev.holdfast.redlock.internal.protocol.CandidatePriority;
 import java.time.Duration;
 import java.util.Comparator;
 import java.util.List;
@@ -22,7 +22,8 @@ import java.util.stream.Stream;
  * @param bars the distinct sets of pausing clusters that individual nodes store. A node on which no cluster pauses the
  *     lock adds none
  */
-public record LockCensus(Optional<ShownLease> lease, Set<String> waiters, Set<String> pausing, Set<Set<String>> bars) {
+public record LockSnapshot(
+        Optional<ObservedLease> lease, Set<String> waiters, Set<String> pausing, Set<Set<String>> bars) {
 
     private static final Pattern HELD_LOCK_ENTRY_PATTERN = Pattern.compile(
             "(?<number>\\d{16}) (?<attempt>[^~ @]+@(?<holder>\\S{1,317})) (?<operation>\\d{1,18}) (?<lease>\\d{1,9}) .*");
@@ -32,18 +33,18 @@ public record LockCensus(Optional<ShownLease> lease, Set<String> waiters, Set<St
      * A lease as it is stored on a quorum of Redis nodes.
      *
      * @param holder the holder's name and fencing token. Each later lease has a greater token
-     * @param operation the holder's request sequence number, which increases with each renewal
+     * @param sequenceNumber the holder's request sequence number, which increases with each renewal
      * @param length the lease duration
      */
-    public record ShownLease(Holder holder, long operation, Duration length) {}
+    public record ObservedLease(Holder holder, long sequenceNumber, Duration length) {}
 
     /** The raw state of a lock on one Redis node. The entry and the collections are empty if the node stores none. */
     record StoredLockState(String entry, List<String> waitQueue, Set<String> pausingClusters, long nodeTimeMillis) {}
 
-    static LockCensus of(List<StoredLockState> nodes, int quorum) {
-        return new LockCensus(
+    static LockSnapshot of(List<StoredLockState> nodes, int quorum) {
+        return new LockSnapshot(
                 lease(nodes, quorum),
-                nodes.stream().flatMap(LockCensus::waiters).collect(Collectors.toUnmodifiableSet()),
+                nodes.stream().flatMap(LockSnapshot::waiters).collect(Collectors.toUnmodifiableSet()),
                 nodes.stream()
                         .flatMap(node -> node.pausingClusters.stream())
                         .filter(cluster -> nodes.stream()
@@ -57,7 +58,7 @@ public record LockCensus(Optional<ShownLease> lease, Set<String> waiters, Set<St
                         .collect(Collectors.toUnmodifiableSet()));
     }
 
-    private static Optional<ShownLease> lease(List<StoredLockState> nodes, int quorum) {
+    private static Optional<ObservedLease> lease(List<StoredLockState> nodes, int quorum) {
         return nodes.stream()
                 .map(node -> HELD_LOCK_ENTRY_PATTERN.matcher(node.entry))
                 .filter(Matcher::matches)
@@ -66,7 +67,7 @@ public record LockCensus(Optional<ShownLease> lease, Set<String> waiters, Set<St
                 .stream()
                 .filter(entries -> entries.size() >= quorum)
                 .findAny()
-                .map(entries -> new ShownLease(
+                .map(entries -> new ObservedLease(
                         // The nodes may store different fencing tokens for this lease. Use the greatest value that a
                         // quorum of them has reached or exceeded. Any later acquisition needs a node of that quorum,
                         // and so gets a greater token.
@@ -89,7 +90,8 @@ public record LockCensus(Optional<ShownLease> lease, Set<String> waiters, Set<St
         return node.waitQueue.stream()
                 .map(WAITER_PATTERN::matcher)
                 .filter(Matcher::matches)
-                .filter(waiter -> Standing.couldWork(Long.parseLong(waiter.group("place")), node.nodeTimeMillis * 1000))
+                .filter(waiter ->
+                        CandidatePriority.couldWork(Long.parseLong(waiter.group("place")), node.nodeTimeMillis * 1000))
                 .map(waiter -> waiter.group("name"));
     }
 }

@@ -17,7 +17,7 @@ import redis.clients.jedis.Protocol.Command;
  * because another cluster has the same name. An engine would confirm under that name that the cluster reaches the Redis
  * servers, which counts toward bootstrapping the node set.
  */
-public final class RestartTurn {
+public final class RestartLease {
 
     /**
      * The duration of the restart lease. It is never released early, so that all sidecars have time to find the
@@ -41,7 +41,7 @@ public final class RestartTurn {
      *
      * @param cluster the name of this cluster
      */
-    public RestartTurn(NodeSet set, String cluster) {
+    public RestartLease(NodeSet set, String cluster) {
         this.set = set;
         this.cluster = cluster;
     }

@@ -14,8 +14,8 @@ import dev.holdfast.redlock.Lease;
 import dev.holdfast.redlock.Lock;
 import dev.holdfast.redlock.NodeStatus.State;
 import dev.holdfast.redlock.Redlock;
+import dev.holdfast.redlock.internal.admin.MultiTenantNodes.Outcome;
 import dev.holdfast.redlock.internal.admin.NodeUser.Rights;
-import dev.holdfast.redlock.internal.admin.SharedNodes.Outcome;
 import dev.holdfast.redlock.internal.redis.Functions;
 import dev.holdfast.redlock.internal.redis.NodeConnection;
 import dev.holdfast.redlock.internal.redis.RedisProcess;
@@ -41,7 +41,7 @@ import org.junit.jupiter.params.provider.MethodSource;
         value = "dev.holdfast.redlock.internal.redis.InstalledServersTest#hasFunctions",
         disabledReason = "needs valkey-server, or redis-server 7.0 or later, on the PATH")
 @Tag("slice-engine")
-class SharedNodesTest {
+class MultiTenantNodesTest {
 
     private static final Duration PATIENCE = Duration.ofSeconds(20);
     private static final Lock LOCK = Lock.named("payments", SharedRedis.LEASE);
@@ -150,7 +150,7 @@ class SharedNodesTest {
         NodeUser both = new NodeUser("ns:a", Rights.FUNCTIONS, "a", List.of(NodeUser.hash("old"), NodeUser.hash("a")));
         try (SharedRedis redis = new SharedRedis(executable, 1, List.of(OPERATOR, before));
                 NodeConnection thief = redis.connect("ns:a", "old")) {
-            SharedNodes admin = redis.admin();
+            MultiTenantNodes admin = redis.admin();
             admin.admit(Set.of("a"));
             assertThat(admin.configure(NO_FUNCTIONS, List.of(OPERATOR, both), 500))
                     .containsExactly(new Outcome.Done<>(0));
@@ -209,7 +209,7 @@ class SharedNodesTest {
         assertThat(NodeUser.parse(NodeUser.file(users))).isEqualTo(users);
         try (SharedRedis redis = new SharedRedis(executable, 1, users.subList(0, 1), "--appendonly", "no");
                 NodeConnection operator = redis.connect("operator", "operator-secret")) {
-            SharedNodes admin = redis.admin();
+            MultiTenantNodes admin = redis.admin();
             assertThat(admin.configure(NO_FUNCTIONS, users, 500)).containsExactly(new Outcome.Done<>(0));
             redis.connect("ns:6", "password").close();
             // The operator's connection, the connection of this call, and perhaps one that has just ended.

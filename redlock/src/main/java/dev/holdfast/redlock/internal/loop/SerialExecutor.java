@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
  * <p>State that only tasks touch therefore needs no lock. Engine tasks never block, and pass code that might block to
  * {@link #afterwards(Runnable)}. An exception in a task is reported as a bug, and the next task runs.
  */
-public final class Serial {
+public final class SerialExecutor {
 
     /** The default limit on how long a thread keeps running queued tasks, because that thread may be an event loop. */
     private static final long DEFAULT_TIME_SLICE_NANOS = 1_000_000;
@@ -38,7 +38,7 @@ public final class Serial {
      * Creates an executor for tasks that never block. After a millisecond, the remaining tasks move to the
      * environment's timer thread.
      */
-    public Serial(Environment environment) {
+    public SerialExecutor(Environment environment) {
         this(environment, DEFAULT_TIME_SLICE_NANOS);
     }
 
@@ -48,7 +48,7 @@ public final class Serial {
      * @param timeSliceNanos how long a thread runs tasks before the rest move to the timer thread. Use
      *     {@code Long.MAX_VALUE} for callers' code, which must never run on that thread
      */
-    public Serial(Environment environment, long timeSliceNanos) {
+    public SerialExecutor(Environment environment, long timeSliceNanos) {
         this.environment = environment;
         this.timeSliceNanos = timeSliceNanos;
     }
