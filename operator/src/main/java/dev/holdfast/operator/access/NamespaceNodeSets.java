@@ -4,8 +4,6 @@ import dev.holdfast.contract.PodContract;
 import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.crds.RedisNodeSetStatus.Node;
 import dev.holdfast.operator.api.ApplyErrors;
-import dev.holdfast.operator.api.LeaseExpiryWait;
-import dev.holdfast.operator.api.SecretStore.NamespaceState;
 import dev.holdfast.operator.nodeset.CapacityCondition;
 import dev.holdfast.operator.nodeset.NodeSetResolution;
 import dev.holdfast.operator.nodeset.NodeSetResolution.Waiting;
@@ -22,7 +20,6 @@ import dev.holdfast.redlock.internal.redis.Functions;
 import io.fabric8.kubernetes.api.model.Secret;
 import java.time.Duration;
 import java.time.Instant;
-import java.util.ArrayList;
 import java.util.Base64;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -80,13 +77,11 @@ public final class NamespaceNodeSets {
     /** The state of the cluster's Redis at the last inspection. Null before the first one. */
     private volatile @Nullable RedisSnapshot latestSnapshot;
 
-    private volatile boolean isNamespaceCleanupComplete = true;
+    private final NamespaceCleanup cleanup;
 
     /** When each logical set that lacks a quorum is expected to regain it, by the set's uid. */
     private volatile Map<String, Instant> expectedQuorumTimeBySetUid = Map.of();
 
-    /** Waits for the leases of deleted namespaces to expire, keyed by the uid of the logical set. */
-    private final LeaseExpiryWait deletedNamespaceLeaseWaits;
     /**
      * For each logical set's uid, since when a reachable Redis node has been excluded from that set's quorum. The
      * values are monotonic nanoseconds.
@@ -106,7 +101,7 @@ public final class NamespaceNodeSets {
         this.redisClient = nodes;
         this.permitReleaser = permitReleaser;
         this.nanoClock = nanoClock;
-        this.deletedNamespaceLeaseWaits = new LeaseExpiryWait(nanoClock);
+        this.cleanup = new NamespaceCleanup(nanoClock, this::deleteLogicalSetKeys);
     }
 
     /**
@@ -297,7 +292,7 @@ public final class NamespaceNodeSets {
     NodeFiles reconcileUsers(RedisNodeSet set, NodeSetSecrets secrets) {
         return withUserChangeLock(() -> {
             RedisSnapshot redisSnapshot =
-                    reconcileUsers(set, secrets, users -> withoutDeletedNamespaces(set, secrets, users));
+                    reconcileUsers(set, secrets, users -> cleanup.withoutDeletedNamespaces(set, secrets, users));
             if (redisSnapshot.isBootstrapped) {
                 quarantines.syncLeaseBoundsVersionWithRedis(
                         version -> callAllNodes(it -> it.raiseVersion(version)),
@@ -341,59 +336,9 @@ public final class NamespaceNodeSets {
                 .encodeToString(Functions.file(Base64.getDecoder().decode(functionsFileBase64)));
     }
 
-    /**
-     * Returns the Redis ACL users without those of deleted namespaces, which are removed in stages. Such a namespace
-     * may be recreated while one of its old pods is partitioned and still holds a lock. So its user can log in for one
-     * more {@code maxLeaseDuration}, and its Redis keys are deleted another {@code maxLeaseDuration} later.
-     */
-    private List<NodeUser> withoutDeletedNamespaces(RedisNodeSet set, NodeSetSecrets secrets, List<NodeUser> users) {
-        List<NodeUser> staying = new ArrayList<>();
-        boolean isAnyLeaving = false;
-        for (NodeUser user : users) {
-            NamespaceState state = secrets.namespaceState(set, user);
-            isAnyLeaving |= state == NamespaceState.TERMINATING || state == NamespaceState.DELETED;
-            if (state == NamespaceState.DELETED) {
-                advanceUserRemoval(set, secrets, user).ifPresent(staying::add);
-            } else {
-                deletedNamespaceLeaseWaits.remove(user.uid());
-                staying.add(user);
-            }
-        }
-        isNamespaceCleanupComplete = !isAnyLeaving;
-        return staying;
-    }
-
-    /**
-     * Advances the removal of a deleted namespace's Redis ACL user by one step. The first step removes the user's
-     * passwords, and the second deletes the namespace's Redis keys. Each step first waits for leases to expire. Returns
-     * the user to keep, or empty once it is fully removed.
-     */
-    private Optional<NodeUser> advanceUserRemoval(RedisNodeSet set, NodeSetSecrets secrets, NodeUser user) {
-        assert userChangeLock.isHeldByCurrentThread();
-        boolean mayLogIn = !user.passwordHashes().isEmpty();
-        if (!mayLogIn && !secrets.areUsersSyncedToMajority(set)) {
-            // The user's passwords were removed, but a majority of the Redis nodes has not confirmed that yet. Pods may
-            // still log in and renew leases, so restart the wait for those leases to expire.
-            deletedNamespaceLeaseWaits.remove(user.uid());
-            return Optional.of(user);
-        }
-        if (!deletedNamespaceLeaseWaits.hasElapsed(user.uid(), set.getSpec().maxLeaseDuration())) {
-            return Optional.of(user);
-        }
-        if (mayLogIn) {
-            deletedNamespaceLeaseWaits.remove(user.uid()); // The second wait starts once the nodes reject the password.
-            return Optional.of(new NodeUser(user.name(), user.rights(), user.uid(), List.of()));
-        }
-        if (!deleteLogicalSetKeys(user)) {
-            return Optional.of(user);
-        }
-        deletedNamespaceLeaseWaits.remove(user.uid());
-        return Optional.empty();
-    }
-
     /** Whether no namespace is being deleted, and the cleanup after all deleted ones is complete. */
     boolean isNamespaceCleanupComplete() {
-        return isNamespaceCleanupComplete;
+        return cleanup.isComplete();
     }
 
     /** Deletes the keys of a logical set. Returns whether this succeeded on all nodes. */

@@ -7,7 +7,8 @@ import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.crds.RedisNodeSetStatus;
 import dev.holdfast.operator.api.Conditions;
 import dev.holdfast.operator.lock.LockReconciler;
-import dev.holdfast.operator.lock.pods.LockHolders;
+import dev.holdfast.operator.lock.pods.PodReports;
+import dev.holdfast.operator.lock.pods.PodStates;
 import io.fabric8.kubernetes.api.model.Condition;
 import io.fabric8.kubernetes.api.model.HasMetadata;
 import io.fabric8.kubernetes.api.model.Pod;
@@ -78,9 +79,9 @@ public final class Faults {
      */
     public static Stream<FaultyResource> locksWithOnlyPendingPods(Stream<DistributedLock> locks, Stream<Pod> pods) {
         Map<FaultyResource, List<Pod>> podsByLock = new HashMap<>();
-        pods.filter(pod -> !pod.isMarkedForDeletion() && !LockHolders.isTerminated(pod))
+        pods.filter(pod -> !pod.isMarkedForDeletion() && !PodStates.isTerminated(pod))
                 .filter(pod -> pod.getSpec().getSchedulingGates().isEmpty())
-                .forEach(pod -> LockHolders.locksOf(pod)
+                .forEach(pod -> PodReports.locksOf(pod)
                         .forEach(lock -> podsByLock
                                 .computeIfAbsent(
                                         new FaultyResource(pod.getMetadata().getNamespace(), lock),
@@ -104,8 +105,8 @@ public final class Faults {
                 && pods.stream()
                         .allMatch(pod -> pod.getStatus() == null
                                 || "Pending".equals(pod.getStatus().getPhase()))
-                && (pods.stream().noneMatch(LockHolders::isWaitingForLocksBeforeStart)
-                        || pods.stream().anyMatch(LockHolders::hasSidecarPassedStartupProbe));
+                && (pods.stream().noneMatch(PodReports::isWaitingForLocksBeforeStart)
+                        || pods.stream().anyMatch(PodStates::hasSidecarPassedStartupProbe));
     }
 
     /**

@@ -11,7 +11,7 @@ import dev.holdfast.operator.api.Poller;
 import dev.holdfast.operator.leader.Faults.FaultyResource;
 import dev.holdfast.operator.lock.EndpointSync;
 import dev.holdfast.operator.lock.LockReconciler;
-import dev.holdfast.operator.lock.pods.LockHolders;
+import dev.holdfast.operator.lock.pods.PodStates;
 import dev.holdfast.operator.nodeset.DedicatedNodeSetCreator;
 import dev.holdfast.operator.nodeset.NodeSetReconciler;
 import dev.holdfast.operator.nodeset.NodeSetSettings;
@@ -167,7 +167,7 @@ public final class ReconcileLoops implements AutoCloseable {
     private final class InjectedPodSource implements Quarantines.ActivePods {
         @Override
         public Stream<Pod> listCached() {
-            return lockReconciler.cachedPods().filter(pod -> !LockHolders.isTerminated(pod));
+            return lockReconciler.cachedPods().filter(pod -> !PodStates.isTerminated(pod));
         }
 
         @Override
@@ -184,7 +184,7 @@ public final class ReconcileLoops implements AutoCloseable {
                     .list()
                     .getItems()
                     .stream()
-                    .filter(pod -> !LockHolders.isTerminated(pod));
+                    .filter(pod -> !PodStates.isTerminated(pod));
         }
     }
 

@@ -7,6 +7,7 @@ import dev.holdfast.contract.LockFile;
 import dev.holdfast.operator.lock.migration.NodeSetInUse;
 import dev.holdfast.operator.lock.pods.LockHolders;
 import dev.holdfast.operator.lock.pods.LockHolders.HeldLease;
+import dev.holdfast.operator.lock.pods.PodReports;
 import dev.holdfast.operator.nodeset.redis.LockEntriesSnapshot;
 import io.fabric8.kubernetes.api.model.Pod;
 import java.time.Duration;
@@ -215,7 +216,7 @@ final class ClaimTracker {
      */
     private static boolean isGivingUpLock(String lock, Pod pod) {
         return pod.getMetadata().getDeletionTimestamp() != null
-                || LockHolders.lockConditionOf(lock, pod)
+                || PodReports.lockConditionOf(lock, pod)
                         .filter(it -> ConditionReasons.NOT_HELD.equals(it.getReason()))
                         .isPresent();
     }

@@ -9,7 +9,7 @@ import dev.holdfast.operator.api.OwnerAwareEventSource;
 import dev.holdfast.operator.lock.clusters.ClusterLockReporter;
 import dev.holdfast.operator.lock.handover.CordonedNodeEventSource;
 import dev.holdfast.operator.lock.migration.NodeSetSelector;
-import dev.holdfast.operator.lock.pods.LockHolders;
+import dev.holdfast.operator.lock.pods.PodReports;
 import dev.holdfast.operator.lock.pods.TerminatedPodLeases;
 import dev.holdfast.operator.lock.status.LockStatusWriter;
 import dev.holdfast.operator.nodeset.NodeSetSettings;
@@ -128,7 +128,7 @@ final class LockEventSources {
         InformerEventSource<Pod, DistributedLock> cache = podInformer;
         return cache == null || !cache.isRunning()
                 ? List.of()
-                : cache.list(namespace, pod -> LockHolders.locksOf(pod).contains(lock))
+                : cache.list(namespace, pod -> PodReports.locksOf(pod).contains(lock))
                         .toList();
     }
 
@@ -145,8 +145,8 @@ final class LockEventSources {
                 .flatMap(holder -> cache
                         .get(new ResourceID(holder.pod(), lock.getMetadata().getNamespace()))
                         .stream())
-                .anyMatch(pod ->
-                        LockHolders.reportsNoLiveWorker(lock.getMetadata().getName(), pod));
+                .anyMatch(
+                        pod -> PodReports.reportsNoLiveWorker(lock.getMetadata().getName(), pod));
     }
 
     private Stream<ResourceID> locksOnKubernetesNode(String kubernetesNode) {
@@ -156,7 +156,7 @@ final class LockEventSources {
     }
 
     private static Set<ResourceID> locksOf(Pod pod) {
-        return LockHolders.locksOf(pod).stream()
+        return PodReports.locksOf(pod).stream()
                 .map(lock -> new ResourceID(lock, pod.getMetadata().getNamespace()))
                 .collect(Collectors.toSet());
     }

@@ -17,6 +17,8 @@ import dev.holdfast.operator.lock.pause.PauseController;
 import dev.holdfast.operator.lock.pods.LiveReads;
 import dev.holdfast.operator.lock.pods.LockHolders;
 import dev.holdfast.operator.lock.pods.PodPatches;
+import dev.holdfast.operator.lock.pods.PodReports;
+import dev.holdfast.operator.lock.pods.PodStates;
 import dev.holdfast.operator.lock.routing.Routing;
 import dev.holdfast.operator.lock.routing.TrafficRouter;
 import dev.holdfast.operator.lock.status.LockStatusWriter;
@@ -149,7 +151,7 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
     public int countPodsWithoutSidecar() {
         return Math.toIntExact(eventSources
                 .cachedPods()
-                .filter(pod -> !LockHolders.locksOf(pod).isEmpty() && LockHolders.isRunningWithoutLiveSidecar(pod))
+                .filter(pod -> !PodReports.locksOf(pod).isEmpty() && PodStates.isRunningWithoutLiveSidecar(pod))
                 .count());
     }
 

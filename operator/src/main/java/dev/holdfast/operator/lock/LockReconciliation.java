@@ -23,6 +23,7 @@ import dev.holdfast.operator.lock.migration.ShardMigration;
 import dev.holdfast.operator.lock.migration.ShardMigration.LockLayout;
 import dev.holdfast.operator.lock.pause.PauseController;
 import dev.holdfast.operator.lock.pods.LockHolders;
+import dev.holdfast.operator.lock.pods.PodReports;
 import dev.holdfast.operator.lock.pods.ShardClaims;
 import dev.holdfast.operator.lock.pods.TerminatedPodLeases;
 import dev.holdfast.operator.lock.routing.TrafficRouter;
@@ -274,7 +275,7 @@ final class LockReconciliation {
                 .list()
                 .getItems()
                 .stream()
-                .filter(pod -> LockHolders.locksOf(pod).contains(name))
+                .filter(pod -> PodReports.locksOf(pod).contains(name))
                 .toList();
     }
 

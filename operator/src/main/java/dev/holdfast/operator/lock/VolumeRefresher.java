@@ -8,6 +8,7 @@ import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.operator.lock.migration.ShardResize;
 import dev.holdfast.operator.lock.pods.LockHolders;
 import dev.holdfast.operator.lock.pods.PodPatches;
+import dev.holdfast.operator.lock.pods.PodReports;
 import dev.holdfast.operator.lock.routing.Routing;
 import dev.holdfast.operator.lock.status.SettingsAppliedCondition;
 import io.fabric8.kubernetes.api.model.Pod;
@@ -75,7 +76,7 @@ record VolumeRefresher(PodPatches patches, Clock wallClock) {
         int step = resize.requiresPause() ? 2 : resize.newShardCount() > 0 ? 1 : 0;
         Predicate<Pod> isBehind = step == 1
                 ? resize.unconfirmedPods()::contains
-                : pod -> LockHolders.lockConditionOf(pods.lockName(), pod).isPresent()
+                : pod -> PodReports.lockConditionOf(pods.lockName(), pod).isPresent()
                         && (isPaused != pods.isSuspended(pod)
                                 || (step == 0
                                         && ShardResize.hasConfirmedShardCount(
@@ -112,7 +113,7 @@ record VolumeRefresher(PodPatches patches, Clock wallClock) {
      */
     private static boolean maySidecarBePausedWithoutReportingIt(LockHolders pods, Pod pod) {
         return pod.getMetadata().getAnnotations().containsKey(PodContract.nudgeAnnotation(pods.lockName()))
-                && LockHolders.lockConditionOf(pods.lockName(), pod)
+                && PodReports.lockConditionOf(pods.lockName(), pod)
                         .filter(it -> ConditionReasons.SUPERSEDED.equals(it.getReason()))
                         .isPresent();
     }

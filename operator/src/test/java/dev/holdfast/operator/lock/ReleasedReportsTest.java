@@ -6,6 +6,7 @@ import dev.holdfast.contract.ConnectionFailure;
 import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.operator.Released;
 import dev.holdfast.operator.lock.pods.LockHolders;
+import dev.holdfast.operator.lock.pods.PodReports;
 import io.fabric8.kubernetes.api.model.Pod;
 import io.fabric8.kubernetes.client.utils.Serialization;
 import java.util.List;
@@ -41,7 +42,7 @@ class ReleasedReportsTest {
 
     @Test
     void podWithoutAQuorumSaysWhatItHasSeen() {
-        assertThat(LockHolders.conditionMessage("solo", pod("without-quorum")).connectionFailure())
+        assertThat(PodReports.conditionMessage("solo", pod("without-quorum")).connectionFailure())
                 .hasValue(ConnectionFailure.CONNECTION_REFUSED);
     }
 

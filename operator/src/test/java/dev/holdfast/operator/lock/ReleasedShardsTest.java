@@ -9,6 +9,7 @@ import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.operator.Released;
 import dev.holdfast.operator.api.SecretStore;
 import dev.holdfast.operator.lock.pods.LockHolders;
+import dev.holdfast.operator.lock.pods.PodReports;
 import io.fabric8.kubernetes.api.model.Pod;
 import io.fabric8.kubernetes.api.model.Secret;
 import io.vertx.core.json.JsonObject;
@@ -37,6 +38,6 @@ class ReleasedShardsTest {
         Pod pod = version.object(Pod.class, "holder");
 
         assertThat(LockHolders.reportedTokens("jobs", pod)).containsOnlyKeys(0, 1, 2, 3);
-        assertThat(LockHolders.conditionMessage("jobs", pod).flags()).containsExactly(Flag.HAND_OVER_TIMEOUT);
+        assertThat(PodReports.conditionMessage("jobs", pod).flags()).containsExactly(Flag.HAND_OVER_TIMEOUT);
     }
 }

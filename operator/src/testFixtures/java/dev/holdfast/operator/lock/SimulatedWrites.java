@@ -10,6 +10,7 @@ import dev.holdfast.crds.DistributedLockStatus.Holder;
 import dev.holdfast.operator.api.Conditions;
 import dev.holdfast.operator.lock.FaultSchedule.Exposure;
 import dev.holdfast.operator.lock.pods.LockHolders;
+import dev.holdfast.operator.lock.pods.PodReports;
 import dev.holdfast.operator.lock.pods.WithdrawalMessages;
 import dev.holdfast.operator.lock.routing.Routing;
 import dev.holdfast.operator.lock.status.DegradedCondition;
@@ -47,7 +48,7 @@ record SimulatedWrites(SimulatedWorld world, String replica, SimulatedCaches cac
             pod.getMetadata().getAnnotations().remove(PodContract.fencingTokenAnnotation(LOCK));
             SimulatedApi.setCondition(
                     pod, SimulatedApi.CONDITION_TYPE, false, ConditionReasons.SUPERSEDED, message, world.now());
-            if (LockHolders.hasReadinessGate(LOCK, pod)) {
+            if (PodReports.hasReadinessGate(LOCK, pod)) {
                 SimulatedApi.setCondition(pod, "Ready", false, "ReadinessGatesNotReady", "", world.now());
             }
         });

@@ -71,14 +71,6 @@ public final class PodConditions implements OwnPod {
     static final Duration RESYNC_INTERVAL = Duration.ofSeconds(30);
 
     /**
-     * How long all containers must stay stopped before the application counts as down. A normal restart also stops a
-     * container briefly. So this is slightly less than {@link #RESYNC_INTERVAL}, which means that two consecutive
-     * periodic reads of the pod must show the containers as stopped. With a container in {@code CrashLoopBackOff}, the
-     * application counts as down immediately.
-     */
-    private static final Duration MIN_STOPPED_TIME_TO_COUNT_APP_AS_DOWN = RESYNC_INTERVAL.minusSeconds(5);
-
-    /**
      * How soon the pod is read again after the application has gone down. The kubelet's first restart backoff has
      * passed by then, so the read can show the restart.
      */
@@ -95,13 +87,6 @@ public final class PodConditions implements OwnPod {
     private static final Duration INITIAL_BACKOFF = Duration.ofMillis(250);
     private static final Duration MAX_BACKOFF = Duration.ofSeconds(15);
     private static final long NEVER = Long.MAX_VALUE;
-    /**
-     * The application state that is assumed during an API server outage. It says that the application is running,
-     * because otherwise all pods might count as down, and none would lead.
-     */
-    private static final ApplicationState APP_STATE_ASSUMED_DURING_API_SERVER_OUTAGE =
-            new ApplicationState(false, false, false);
-
     private static final Logger log = LoggerFactory.getLogger("kubernetes");
 
     private final BiFunction<JsonArray, JsonObject, CompletableFuture<PatchResult>> patchPodStatus;
@@ -120,6 +105,7 @@ public final class PodConditions implements OwnPod {
     private final Set<Integer> loggedHttpErrorStatuses = new HashSet<>();
     private final CompletableFuture<Boolean> finalPatchResult = new CompletableFuture<>();
     private final PodReaders readers = new PodReaders();
+    private final ApplicationDownDetector application = new ApplicationDownDetector();
     private BooleanSupplier holdsMutexKeys = () -> false;
     private Consumer<Boolean> applicationRunningListener = _ -> {};
     private boolean isStarted;
@@ -128,7 +114,6 @@ public final class PodConditions implements OwnPod {
     private Environment.Timer nextPatchTimer = () -> {};
     private Duration retryBackoff = INITIAL_BACKOFF;
     private long failedRequestCount;
-    private boolean isApplicationDown;
     private boolean isCpuStarved;
 
     /** Whether a patch must be sent even if no condition has changed, for example to read the pod or to retry. */
@@ -147,8 +132,6 @@ public final class PodConditions implements OwnPod {
     private long retryAtNanos;
     private long debouncedPatchAtNanos = NEVER;
     private long nextResyncAtNanos;
-    private long applicationDownSinceNanos = NEVER;
-    private long applicationCheckedAtNanos;
     private long lastPatchAttemptEndedAtNanos;
 
     /**
@@ -441,7 +424,7 @@ public final class PodConditions implements OwnPod {
         nextResyncAtNanos = now + RESYNC_INTERVAL.toNanos();
         boolean isAnythingHeld =
                 desiredConditionsByLock.values().stream().anyMatch(PodCondition::held) || holdsMutexKeys.getAsBoolean();
-        if (mustResendAllConditionsAtNextResync || isAnythingHeld || applicationDownSinceNanos != NEVER) {
+        if (mustResendAllConditionsAtNextResync || isAnythingHeld || application.isStopped()) {
             mustResendAllConditionsAtNextResync = false;
             mustPatchEvenIfUnchanged = true;
             appliedConditionsByLock.clear();
@@ -541,12 +524,7 @@ public final class PodConditions implements OwnPod {
                 if (mayHaveChanged) {
                     scheduleResend();
                 }
-                // Assume an outage of the API server only after two resync intervals without a successful response,
-                // because a single failed request does not indicate one.
-                if (elapsedNanos() - applicationCheckedAtNanos
-                        >= RESYNC_INTERVAL.multipliedBy(2).toNanos()) {
-                    updateApplicationState(APP_STATE_ASSUMED_DURING_API_SERVER_OUTAGE);
-                }
+                application.stateAfterFailedRead(elapsedNanos()).ifPresent(this::updateApplicationState);
             }
             case PatchResult.Abandoned _ -> {
                 mustPatchEvenIfUnchanged |= readers.hasReadsAwaitingResponse();
@@ -571,24 +549,19 @@ public final class PodConditions implements OwnPod {
 
     private void updateApplicationState(ApplicationState applicationState) {
         long now = elapsedNanos();
-        applicationCheckedAtNanos = now;
-        applicationDownSinceNanos = applicationState.isDown() ? Math.min(applicationDownSinceNanos, now) : NEVER;
-        // Once the application counts as down, it stays down until a container runs or is being created. Checking only
-        // for CrashLoopBackOff would flap, because after each crash a container briefly shows as terminated instead.
-        boolean isDownNow = applicationState.isInCrashLoopBackOff()
-                || (isApplicationDown && applicationState.isDown())
-                || now - applicationDownSinceNanos >= MIN_STOPPED_TIME_TO_COUNT_APP_AS_DOWN.toNanos();
-        if (isDownNow != isApplicationDown) {
-            log.atInfo().addKeyValue("runs", !isDownNow).log("the application's containers have changed");
+        boolean wasDown = application.isDown();
+        application.onRead(applicationState, now);
+        boolean isDown = application.isDown();
+        if (isDown != wasDown) {
+            log.atInfo().addKeyValue("runs", !isDown).log("the application's containers have changed");
         }
-        if (isDownNow && !isApplicationDown) {
+        if (isDown && !wasDown) {
             nextResyncAtNanos = Math.min(
                     nextResyncAtNanos, now + APPLICATION_RESTART_CHECK_DELAY.toNanos()); // Notice a restart soon.
         }
-        if (isDownNow || isApplicationDown) {
-            environment.after(0, () -> applicationRunningListener.accept(!isDownNow));
+        if (isDown || wasDown) {
+            environment.after(0, () -> applicationRunningListener.accept(!isDown));
         }
-        isApplicationDown = isDownNow;
     }
 
     /**

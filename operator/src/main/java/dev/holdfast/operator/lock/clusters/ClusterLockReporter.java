@@ -4,6 +4,8 @@ import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.operator.api.Conditions;
 import dev.holdfast.operator.lock.pods.LockHolders;
+import dev.holdfast.operator.lock.pods.PodReports;
+import dev.holdfast.operator.lock.pods.PodStates;
 import dev.holdfast.operator.nodeset.NodeSetResolution.Waiting;
 import dev.holdfast.operator.nodeset.clusters.SharedSets;
 import io.fabric8.kubernetes.api.model.Pod;
@@ -48,7 +50,7 @@ public record ClusterLockReporter(
         Map<String, List<Pod>> podsByLock = new HashMap<>();
         podsInNamespace
                 .apply(set.getMetadata().getNamespace())
-                .forEach(pod -> LockHolders.locksOf(pod).stream()
+                .forEach(pod -> PodReports.locksOf(pod).stream()
                         // Skip invalid lock names, because users can write arbitrary text into the annotation.
                         .filter(lock -> lock.matches("[-a-z0-9]{1,63}"))
                         .forEach(lock -> podsByLock
@@ -80,7 +82,7 @@ public record ClusterLockReporter(
         if (reason.equals(SharingRules.REASON_NODE_SET_NOT_NAMED)) {
             // The operator has not written this lock's configuration Secret, so any sidecar that runs belongs to an
             // earlier lock of the same name.
-            return pods.livePodsOnOtherNodeSet(set).anyMatch(LockHolders::hasSidecarEverRun)
+            return pods.livePodsOnOtherNodeSet(set).anyMatch(PodStates::hasSidecarEverRun)
                     ? new ClusterLockReport.OnOtherNodes()
                     : new ClusterLockReport.NoLock();
         }

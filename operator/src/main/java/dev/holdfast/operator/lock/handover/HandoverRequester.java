@@ -8,6 +8,7 @@ import dev.holdfast.operator.lock.pods.LiveReads;
 import dev.holdfast.operator.lock.pods.LockHolders;
 import dev.holdfast.operator.lock.pods.LockHolders.HeldLease;
 import dev.holdfast.operator.lock.pods.PodPatches;
+import dev.holdfast.operator.lock.pods.PodReports;
 import io.fabric8.kubernetes.api.model.Pod;
 import io.fabric8.kubernetes.client.KubernetesClient;
 import java.time.Clock;
@@ -115,7 +116,7 @@ public final class HandoverRequester {
      */
     private LockHolders withoutStandbysOnLostKubernetesNodes(LockHolders pods) {
         List<Pod> gated = pods.livePods().stream()
-                .filter(pod -> LockHolders.hasReadinessGate(pods.lockName(), pod)
+                .filter(pod -> PodReports.hasReadinessGate(pods.lockName(), pod)
                         && !pods.holderPods().contains(pod))
                 .toList();
         Set<String> lost = liveReads.findLostKubernetesNodes(gated);

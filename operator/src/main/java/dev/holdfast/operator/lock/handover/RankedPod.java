@@ -5,6 +5,8 @@ import dev.holdfast.contract.PodContract;
 import dev.holdfast.contract.Start;
 import dev.holdfast.operator.lock.pods.LockHolders;
 import dev.holdfast.operator.lock.pods.LockHolders.HeldLease;
+import dev.holdfast.operator.lock.pods.PodReports;
+import dev.holdfast.operator.lock.pods.PodStates;
 import io.fabric8.kubernetes.api.model.Pod;
 import io.fabric8.kubernetes.api.model.PodCondition;
 import java.time.Instant;
@@ -71,15 +73,15 @@ record RankedPod(
         if (!startsWhenHeld() && containersReadyConditionIfTrue().isEmpty()) {
             return Optional.of("its containers are not ready");
         }
-        if (LockHolders.isOnLostKubernetesNode(pod)) {
+        if (PodStates.isOnLostKubernetesNode(pod)) {
             return Optional.of("its Kubernetes node does not answer");
         }
-        if (LockHolders.reportsNoLiveWorker(lock, pod)) {
+        if (PodReports.reportsNoLiveWorker(lock, pod)) {
             return Optional.of("all its workers have ended or are silent");
         }
         // Ignore containers that do not run if the pod has the start policy WhenHeld, because they may just be waiting
         // for the lock.
-        if (!startsWhenHeld() && LockHolders.conditionMessage(lock, pod).has(Flag.FAILING)) {
+        if (!startsWhenHeld() && PodReports.conditionMessage(lock, pod).has(Flag.FAILING)) {
             return Optional.of("its containers are failing");
         }
         return wouldYieldBecauseAppNeverRequestedLock
@@ -100,7 +102,7 @@ record RankedPod(
     boolean isCrashLooping() {
         return Stream.ofNullable(pod.getStatus())
                 .flatMap(status -> status.getContainerStatuses().stream())
-                .anyMatch(container -> !LockHolders.isRunning(container)
+                .anyMatch(container -> !PodStates.isRunning(container)
                         && Objects.requireNonNullElse(container.getRestartCount(), 0) > 0);
     }
 
@@ -108,7 +110,7 @@ record RankedPod(
      * Whether the pod's program starts only when it gets the lock, so that its readiness as a standby is meaningless.
      */
     boolean doesProgramRunOnlyWhileHolding(String lock) {
-        return startsWhenHeld() || LockHolders.runsUnderHoldfastRun(lock, pod);
+        return startsWhenHeld() || PodReports.runsUnderHoldfastRun(lock, pod);
     }
 
     /**
@@ -118,7 +120,7 @@ record RankedPod(
      */
     Instant readySince() {
         Optional<String> time = startsWhenHeld()
-                ? LockHolders.sidecarStartTime(pod).map(Instant::toString)
+                ? PodStates.sidecarStartTime(pod).map(Instant::toString)
                 : containersReadyConditionIfTrue().map(PodCondition::getLastTransitionTime);
         return parseTimeOrUsePodCreationTime(time);
     }

@@ -7,8 +7,8 @@ import dev.holdfast.contract.ConditionMessage.Flag;
 import dev.holdfast.contract.ResignRequest;
 import dev.holdfast.crds.DistributedLockSpec.Exposure;
 import dev.holdfast.crds.DistributedLockSpec.ReadinessGate;
-import dev.holdfast.operator.lock.pods.LockHolders;
 import dev.holdfast.operator.lock.pods.LockHolders.HeldLease;
+import dev.holdfast.operator.lock.pods.PodReports;
 import java.time.Instant;
 import java.util.Optional;
 import java.util.stream.Stream;
@@ -42,7 +42,7 @@ final class RolloutPolicy implements HandoverPolicy {
      */
     private static boolean needsHandoverBeforeOldPodStops(Succession succession, RankedPod pod) {
         Exposure exposure = succession.spec().exposure();
-        return LockHolders.runsUnderHoldfastRun(succession.pods().lockName(), pod.pod())
+        return PodReports.runsUnderHoldfastRun(succession.pods().lockName(), pod.pod())
                 || exposure.readinessGate() != ReadinessGate.Disabled
                 || exposure.service() != null;
     }
@@ -55,8 +55,8 @@ final class RolloutPolicy implements HandoverPolicy {
     private static boolean shouldWaitForNewPodToRequestLock(Succession succession, RankedPod pod, RankedPod holder) {
         String lock = succession.pods().lockName();
         return succession.spec().exposure().readinessGate() == ReadinessGate.Disabled
-                && LockHolders.conditionMessage(lock, holder.pod()).has(Flag.ASKING)
-                && LockHolders.conditionMessage(lock, pod.pod()).has(Flag.NEVER_ASKED);
+                && PodReports.conditionMessage(lock, holder.pod()).has(Flag.ASKING)
+                && PodReports.conditionMessage(lock, pod.pod()).has(Flag.NEVER_ASKED);
     }
 
     @Override

@@ -9,6 +9,7 @@ import dev.holdfast.crds.DistributedLockSpec.Mode;
 import dev.holdfast.crds.DistributedLockStatus.TermRecord;
 import dev.holdfast.operator.lock.pods.LockHolders;
 import dev.holdfast.operator.lock.pods.LockHolders.HeldLease;
+import dev.holdfast.operator.lock.pods.PodReports;
 import io.fabric8.kubernetes.api.model.Pod;
 import java.time.Duration;
 import java.time.Instant;
@@ -110,10 +111,10 @@ public record Succession(
     public static Predicate<Pod> wouldYieldBecauseAppNeverRequestedLock(DistributedLockSpec spec, LockHolders pods) {
         boolean isWanted = spec.idleUntil().equals(Optional.of(IdleUntil.Asked))
                 && pods.livePods().stream()
-                        .anyMatch(pod -> LockHolders.conditionMessage(pods.lockName(), pod)
+                        .anyMatch(pod -> PodReports.conditionMessage(pods.lockName(), pod)
                                 .has(Flag.ASKING));
         return pod ->
-                isWanted && LockHolders.conditionMessage(pods.lockName(), pod).has(Flag.NEVER_ASKED);
+                isWanted && PodReports.conditionMessage(pods.lockName(), pod).has(Flag.NEVER_ASKED);
     }
 
     /** The hand-overs that are due now: at most one for each holder, and each to a different pod. */

@@ -3,8 +3,8 @@ package dev.holdfast.operator.lock.handover;
 import static dev.holdfast.operator.lock.handover.HandoverCause.UNREADY;
 
 import dev.holdfast.contract.LockFile.IdleUntil;
-import dev.holdfast.operator.lock.pods.LockHolders;
 import dev.holdfast.operator.lock.pods.LockHolders.HeldLease;
+import dev.holdfast.operator.lock.pods.PodStates;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Collections;
@@ -80,7 +80,7 @@ final class UnreadyPolicy implements HandoverPolicy {
         Instant unreadySince = succession
                 .holder(heldLease)
                 .unreadySince()
-                .filter(_ -> !LockHolders.wasNeverReady(heldLease.pod()))
+                .filter(_ -> !PodStates.wasNeverReady(heldLease.pod()))
                 .or(() -> turnedUnreadyInTermAt(succession, heldLease))
                 .orElseGet(() -> termStart(succession, heldLease));
         return Collections.max(List.of(unreadySince, successor.readySince())).plus(UNREADY_GRACE_PERIOD);

@@ -13,6 +13,7 @@ import dev.holdfast.operator.api.Json;
 import dev.holdfast.operator.api.LeaseExpiryWait;
 import dev.holdfast.operator.api.NameList;
 import dev.holdfast.operator.lock.pods.LockHolders;
+import dev.holdfast.operator.lock.pods.PodStates;
 import dev.holdfast.operator.lock.pods.ShardClaims;
 import dev.holdfast.operator.nodeset.NodeSetResolution;
 import dev.holdfast.operator.nodeset.NodeSetResolution.Ready;
@@ -206,7 +207,7 @@ public final class ShardMigration {
         // No configuration is written while the lock waits for a change of mode. So any sidecar that has run must be
         // using the configuration of the earlier, deleted lock.
         List<Pod> old = pods.livePods().stream()
-                .filter(pod -> (hasWaited && LockHolders.hasSidecarEverRun(pod))
+                .filter(pod -> (hasWaited && PodStates.hasSidecarEverRun(pod))
                         || (isOlderThanLock(pod, lock)
                                 && shardCountOf(pods.lockName(), pod).isPresent() != isSharded))
                 .toList();
@@ -220,7 +221,7 @@ public final class ShardMigration {
     private static int inferShardCountInUse(DistributedLock lock, int desiredShardCount, LockHolders pods) {
         Optional<Integer> shown = Optional.ofNullable(lock.getStatus())
                 .map(DistributedLockStatus::shards)
-                .filter(_ -> pods.livePods().stream().anyMatch(LockHolders::hasSidecarEverRun));
+                .filter(_ -> pods.livePods().stream().anyMatch(PodStates::hasSidecarEverRun));
         Stream<Integer> noted = pods.livePods().stream()
                 .filter(pod -> isOlderThanLock(pod, lock))
                 .flatMap(pod -> shardCountOf(pods.lockName(), pod).stream());
@@ -269,7 +270,7 @@ public final class ShardMigration {
         return (wasEdited && file.isPresent())
                 || pods.livePods().stream()
                         .anyMatch(pod ->
-                                LockHolders.hasSidecarEverRun(pod) && (file.isEmpty() || isOlderThanLock(pod, lock)));
+                                PodStates.hasSidecarEverRun(pod) && (file.isEmpty() || isOlderThanLock(pod, lock)));
     }
 
     private static Duration maxLeaseDuration(Optional<Map<?, ?>> file, NodeSetResolution nodes) {

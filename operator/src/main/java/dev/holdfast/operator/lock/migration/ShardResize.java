@@ -2,6 +2,7 @@ package dev.holdfast.operator.lock.migration;
 
 import dev.holdfast.contract.ConditionReasons;
 import dev.holdfast.operator.lock.pods.LockHolders;
+import dev.holdfast.operator.lock.pods.PodReports;
 import io.fabric8.kubernetes.api.model.Pod;
 import java.util.List;
 
@@ -39,7 +40,7 @@ public record ShardResize(int newShardCount, List<Pod> unconfirmedPods, boolean 
     }
 
     public static boolean hasConfirmedShardCount(int newShardCount, String lock, Pod pod) {
-        return newShardCount > 0 && LockHolders.conditionMessage(lock, pod).nextShards() == newShardCount;
+        return newShardCount > 0 && PodReports.conditionMessage(lock, pod).nextShards() == newShardCount;
     }
 
     /**
@@ -48,7 +49,7 @@ public record ShardResize(int newShardCount, List<Pod> unconfirmedPods, boolean 
      */
     private static boolean mustConfirmShardCount(String lock, Pod pod) {
         return pod.getMetadata().getDeletionTimestamp() == null
-                && LockHolders.lockConditionOf(lock, pod)
+                && PodReports.lockConditionOf(lock, pod)
                         .filter(it -> !ConditionReasons.SUPERSEDED.equals(it.getReason()))
                         .isPresent();
     }

@@ -11,6 +11,8 @@ import dev.holdfast.operator.api.StatusPatch;
 import dev.holdfast.operator.lock.migration.ShardResize;
 import dev.holdfast.operator.lock.pods.LockHolders;
 import dev.holdfast.operator.lock.pods.PodPatches;
+import dev.holdfast.operator.lock.pods.PodReports;
+import dev.holdfast.operator.lock.pods.PodStates;
 import dev.holdfast.operator.nodeset.NodeSetResolution;
 import dev.holdfast.operator.nodeset.clusters.SharedLock;
 import dev.holdfast.operator.nodeset.redis.LockAdmin;
@@ -211,8 +213,8 @@ public final class PauseController {
     /** Whether the pod's condition has this flag. The report of a pod on a lost Kubernetes node may be stale. */
     public static boolean reports(Flag flag, String pod, LockHolders pods) {
         return pods.pod(pod)
-                .filter(it -> !LockHolders.isOnLostKubernetesNode(it)
-                        && LockHolders.conditionMessage(pods.lockName(), it).has(flag))
+                .filter(it -> !PodStates.isOnLostKubernetesNode(it)
+                        && PodReports.conditionMessage(pods.lockName(), it).has(flag))
                 .isPresent();
     }
 

@@ -7,6 +7,7 @@ import dev.holdfast.operator.api.Conditions;
 import dev.holdfast.operator.api.NameList;
 import dev.holdfast.operator.lock.pods.LockHolders;
 import dev.holdfast.operator.lock.pods.LockHolders.HeldLease;
+import dev.holdfast.operator.lock.pods.PodStates;
 import dev.holdfast.operator.nodeset.NodeSetResolution;
 import dev.holdfast.operator.nodeset.redis.LockAdmin.ActiveLease;
 import dev.holdfast.operator.nodeset.redis.LockAdmin.PauseState;
@@ -102,7 +103,7 @@ public record SuspendedCondition(boolean isConfirmed, String reason, String mess
     private static boolean hasStartedContainers(Pod pod) {
         return Stream.ofNullable(pod.getStatus())
                 .flatMap(status -> status.getContainerStatuses().stream())
-                .anyMatch(container -> LockHolders.isRunning(container)
+                .anyMatch(container -> PodStates.isRunning(container)
                         || Objects.requireNonNullElse(container.getRestartCount(), 0) > 0);
     }
 
@@ -149,7 +150,7 @@ public record SuspendedCondition(boolean isConfirmed, String reason, String mess
      */
     static boolean wouldKeepRunningWithoutLock(Pod pod) {
         Map<String, String> annotations = pod.getMetadata().getAnnotations();
-        return !LockHolders.isTerminated(pod)
+        return !PodStates.isTerminated(pod)
                 && Start.WhenHeld.name().equals(annotations.get(PodContract.START_ANNOTATION))
                 && !PodContract.STOP_ON_LOSS.equals(annotations.get(PodContract.ON_LOST_ANNOTATION));
     }

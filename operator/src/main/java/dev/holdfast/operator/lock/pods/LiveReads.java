@@ -70,7 +70,7 @@ public class LiveReads {
                             .filter(pod -> pod.getMetadata()
                                     .getUid()
                                     .equals(old.getMetadata().getUid()))
-                            .filter(pod -> LockHolders.locksOf(pod).contains(cached.lockName()))
+                            .filter(pod -> PodReports.locksOf(pod).contains(cached.lockName()))
                             .ifPresent(current::add);
                 });
         return cached.withUpdatedPods(current);

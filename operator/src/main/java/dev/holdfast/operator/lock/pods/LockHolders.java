@@ -1,31 +1,30 @@
 package dev.holdfast.operator.lock.pods;
 
+import static dev.holdfast.operator.lock.pods.PodReports.annotationValues;
+import static dev.holdfast.operator.lock.pods.PodReports.lockConditionOf;
+import static dev.holdfast.operator.lock.pods.PodStates.hasSidecarEverRun;
+import static dev.holdfast.operator.lock.pods.PodStates.hasSidecarExitedSince;
+import static dev.holdfast.operator.lock.pods.PodStates.isCandidate;
+import static dev.holdfast.operator.lock.pods.PodStates.isTerminated;
 import static java.util.stream.Collectors.toCollection;
 import static java.util.stream.Collectors.toSet;
 
-import dev.holdfast.contract.CandidateReport.Cause;
 import dev.holdfast.contract.ConditionMessage;
-import dev.holdfast.contract.ConditionMessage.Flag;
 import dev.holdfast.contract.ConditionReasons;
 import dev.holdfast.contract.HoldReport;
 import dev.holdfast.contract.LockFile;
 import dev.holdfast.contract.PodContract;
-import dev.holdfast.contract.Start;
 import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.DistributedLockStatus;
-import io.fabric8.kubernetes.api.model.ContainerState;
-import io.fabric8.kubernetes.api.model.ContainerStatus;
 import io.fabric8.kubernetes.api.model.Pod;
 import io.fabric8.kubernetes.api.model.PodCondition;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.Collection;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.SortedSet;
@@ -257,13 +256,13 @@ public record LockHolders(
 
     /** The number of pods that take part in the election, including the holders. */
     public int candidateCount() {
-        return (int) livePods.stream().filter(LockHolders::isCandidate).count();
+        return (int) livePods.stream().filter(PodStates::isCandidate).count();
     }
 
     /** The candidates whose condition for this lock comes from the sidecar that runs now, and not from an earlier one. */
     public Stream<Pod> podsReportedByRunningSidecar() {
         return livePods.stream()
-                .filter(LockHolders::isCandidate)
+                .filter(PodStates::isCandidate)
                 .filter(pod -> lockConditionOf(lockName, pod)
                         .filter(condition -> !hasSidecarExitedSince(condition.getLastTransitionTime(), pod))
                         .isPresent());
@@ -272,26 +271,12 @@ public record LockHolders(
     /** Advice for the user on what to do if the lock has no candidates. */
     public String noCandidatesAdvice() {
         return livePods.stream()
-                .filter(LockHolders::isRunningWithoutInjectedSidecar)
+                .filter(PodStates::isRunningWithoutInjectedSidecar)
                 .map(pod -> pod.getMetadata().getName())
                 .min(Comparator.naturalOrder())
                 .map(name -> "pod " + name + " has no sidecar, because it is older than its label or than the"
                         + " installation of Holdfast; restart its workload")
                 .orElse("label pods holdfast.dev/inject=true and name the lock in the annotation holdfast.dev/locks");
-    }
-
-    /** Whether the pod's application runs, and its sidecar is missing or does not run. */
-    public static boolean isRunningWithoutLiveSidecar(Pod pod) {
-        return pod.getStatus() != null
-                && "Running".equals(pod.getStatus().getPhase())
-                && pod.getMetadata().getDeletionTimestamp() == null
-                && !isSidecarRunning(pod);
-    }
-
-    private static boolean isRunningWithoutInjectedSidecar(Pod pod) {
-        return pod.getStatus() != null
-                && "Running".equals(pod.getStatus().getPhase())
-                && sidecarStatus(pod).findAny().isEmpty();
     }
 
     public SortedSet<String> serviceAccounts() {
@@ -332,7 +317,7 @@ public record LockHolders(
      */
     public Optional<Instant> allSidecarsWithoutQuorumSince() {
         List<Optional<PodCondition>> conditions = livePods.stream()
-                .filter(LockHolders::isCandidate)
+                .filter(PodStates::isCandidate)
                 .map(pod -> lockConditionOf(lockName, pod))
                 .toList();
         boolean isWithout = conditions.stream()
@@ -383,67 +368,6 @@ public record LockHolders(
                 .anyMatch(note -> note.startsWith(lockName + '=') && !note.equals(lockName + '=' + nodeSet));
     }
 
-    /** The comma-separated values of an annotation. */
-    private static Stream<String> annotationValues(Pod pod, String name) {
-        String values = pod.getMetadata().getAnnotations().getOrDefault(name, "");
-        return Arrays.stream(values.split(",", -1)).map(String::strip).filter(value -> !value.isEmpty());
-    }
-
-    /**
-     * The names of the locks in the pod's annotation. The webhook's limit on their number is applied again, because a
-     * user may have edited the annotation since admission.
-     */
-    public static Set<String> locksOf(Pod pod) {
-        return annotationValues(pod, PodContract.LOCKS_ANNOTATION)
-                .limit(PodContract.MAX_LOCKS)
-                .collect(toSet());
-    }
-
-    public static Optional<PodCondition> lockConditionOf(String lock, Pod pod) {
-        return Stream.ofNullable(pod.getStatus())
-                .flatMap(status -> status.getConditions().stream())
-                .filter(condition -> condition.getType().equals(PodContract.conditionType(lock)))
-                .findAny();
-    }
-
-    /** The parsed message of the pod's condition for this lock, or an empty message if it has no such condition. */
-    public static ConditionMessage conditionMessage(String lock, Pod pod) {
-        return ConditionMessage.parse(
-                lockConditionOf(lock, pod).map(PodCondition::getMessage).orElse(""));
-    }
-
-    /** The cause that the pod's condition gives for not holding the lock. */
-    public static Optional<Cause> notHeldCause(String lock, Pod pod) {
-        return lockConditionOf(lock, pod)
-                .flatMap(it -> ConditionMessage.parse(it.getMessage()).cause(it.getReason()));
-    }
-
-    /** Whether the pod's program runs under holdfast-run, and so only while the pod holds the lock. */
-    public static boolean runsUnderHoldfastRun(String lock, Pod pod) {
-        return conditionMessage(lock, pod).has(Flag.SUPERVISED);
-    }
-
-    /**
-     * Whether the pod's status shows that its Kubernetes node is unreachable. The node controller then sets the pod's
-     * {@code Ready} condition to false without a reason, and changes nothing else. A kubelet always gives a reason, so
-     * the missing reason identifies this case.
-     */
-    public static boolean isOnLostKubernetesNode(Pod pod) {
-        return Stream.ofNullable(pod.getStatus())
-                .flatMap(status -> status.getConditions().stream())
-                .filter(condition -> "Ready".equals(condition.getType()) && "False".equals(condition.getStatus()))
-                .anyMatch(ready ->
-                        Objects.requireNonNullElse(ready.getReason(), "").isEmpty());
-    }
-
-    /**
-     * Whether the pod reports that all workers of its application have exited or stopped polling the sidecar. A holder
-     * does not report this while its sidecar is still looking for a standby to take the lock over.
-     */
-    public static boolean reportsNoLiveWorker(String lock, Pod pod) {
-        return conditionMessage(lock, pod).has(Flag.WITHOUT_WORKER);
-    }
-
     static Optional<HeldLease> reportedLease(String lock, Pod pod) {
         return lockConditionOf(lock, pod)
                 .filter(condition -> condition.getStatus().equals("True"))
@@ -486,96 +410,6 @@ public record LockHolders(
                         .isPresent();
     }
 
-    /** Whether the pod has this lock's readiness gate, so that it is Ready only while it holds the lock. */
-    public static boolean hasReadinessGate(String lock, Pod pod) {
-        return pod.getSpec().getReadinessGates().stream()
-                .anyMatch(gate -> PodContract.conditionType(lock).equals(gate.getConditionType()));
-    }
-
-    /**
-     * Whether the pod's containers have never been ready. The kubelet first sets {@code ContainersReady} to false
-     * before it starts the sidecar, so a transition time that is not after the sidecar's start means that the condition
-     * has never changed.
-     */
-    public static boolean wasNeverReady(Pod pod) {
-        return Stream.ofNullable(pod.getStatus())
-                .flatMap(status -> status.getConditions().stream())
-                .filter(condition ->
-                        "ContainersReady".equals(condition.getType()) && "False".equals(condition.getStatus()))
-                .findAny()
-                .map(PodCondition::getLastTransitionTime)
-                .map(Instant::parse)
-                .flatMap(since -> sidecarStartTime(pod).filter(start -> !since.isAfter(start)))
-                .isPresent();
-    }
-
-    /** When the pod's running sidecar started, by the clock of its Kubernetes node. */
-    public static Optional<Instant> sidecarStartTime(Pod pod) {
-        return sidecarStatus(pod)
-                .findAny()
-                .map(ContainerStatus::getState)
-                .map(ContainerState::getRunning)
-                .map(running -> running.getStartedAt())
-                .map(Instant::parse);
-    }
-
-    /** Whether the pod takes part in the election, which means that its sidecar runs and it is not being deleted. */
-    public static boolean isCandidate(Pod pod) {
-        return pod.getMetadata().getDeletionTimestamp() == null && isSidecarRunning(pod);
-    }
-
-    public static boolean isTerminated(Pod pod) {
-        String phase = pod.getStatus() == null ? "" : pod.getStatus().getPhase();
-        return "Succeeded".equals(phase) || "Failed".equals(phase);
-    }
-
-    /**
-     * Whether the kubelet has seen all containers of the pod exit. The phase alone does not prove that, because it is
-     * also set for the pods of an unreachable Kubernetes node.
-     */
-    static boolean haveAllContainersExited(Pod pod) {
-        return isTerminated(pod)
-                && sidecarStatus(pod)
-                        .anyMatch(container -> terminatedSince(Instant.EPOCH.toString(), container.getState()))
-                && pod.getStatus().getContainerStatuses().stream().noneMatch(LockHolders::isRunning);
-    }
-
-    public static boolean isRunning(ContainerStatus container) {
-        return container.getState() != null && container.getState().getRunning() != null;
-    }
-
-    private static Stream<ContainerStatus> sidecarStatus(Pod pod) {
-        return Stream.ofNullable(pod.getStatus())
-                .flatMap(status -> status.getInitContainerStatuses().stream())
-                .filter(container -> container.getName().equals(PodContract.SIDECAR));
-    }
-
-    /**
-     * Whether the pod has the start policy {@code WhenHeld}, and its running sidecar has not yet let the application
-     * start.
-     */
-    public static boolean isWaitingForLocksBeforeStart(Pod pod) {
-        return annotationValues(pod, PodContract.START_ANNOTATION).anyMatch(Start.WhenHeld.name()::equals)
-                && isSidecarRunning(pod)
-                && !hasSidecarPassedStartupProbe(pod);
-    }
-
-    /** Whether the sidecar has passed its startup probe, so that it no longer delays the pod's other containers. */
-    public static boolean hasSidecarPassedStartupProbe(Pod pod) {
-        return sidecarStatus(pod).anyMatch(container -> Boolean.TRUE.equals(container.getStarted()));
-    }
-
-    private static boolean isSidecarRunning(Pod pod) {
-        return !isTerminated(pod)
-                && sidecarStatus(pod)
-                        .map(ContainerStatus::getState)
-                        .anyMatch(state -> state != null && state.getRunning() != null);
-    }
-
-    public static boolean hasSidecarEverRun(Pod pod) {
-        return isSidecarRunning(pod) || sidecarStatus(pod).anyMatch(container -> container.getContainerID() != null);
-    }
-
     /**
      * Whether the sidecar that acquired this lease has certainly exited: its pod has terminated, or its container has
      * exited or restarted since the acquisition. A container status that merely does not show the sidecar as running
@@ -584,34 +418,6 @@ public record LockHolders(
      */
     private static boolean hasAcquiringSidecarExited(HeldLease heldLease) {
         return isTerminated(heldLease.pod) || hasSidecarExitedSince(heldLease.acquiredAt, heldLease.pod);
-    }
-
-    public static boolean hasSidecarExitedSince(@Nullable String time, Pod pod) {
-        return sidecarStatus(pod)
-                .anyMatch(container -> terminatedSince(time, container.getState())
-                        || terminatedSince(time, container.getLastState())
-                        || startedSince(time, container.getState()));
-    }
-
-    private static boolean terminatedSince(@Nullable String time, @Nullable ContainerState state) {
-        return state != null
-                && state.getTerminated() != null
-                && isAfter(state.getTerminated().getFinishedAt(), time);
-    }
-
-    private static boolean startedSince(@Nullable String time, @Nullable ContainerState state) {
-        return state != null
-                && state.getRunning() != null
-                && isAfter(state.getRunning().getStartedAt(), time);
-    }
-
-    /**
-     * Whether the first timestamp is later than the second. False if either is missing. Kubernetes timestamps have
-     * whole seconds, so two events in the same second also yield false. The callers may thus miss a sidecar's exit or
-     * restart, which is harmless because a restarted sidecar soon corrects its pod condition.
-     */
-    private static boolean isAfter(@Nullable String time, @Nullable String other) {
-        return time != null && other != null && Instant.parse(time).isAfter(Instant.parse(other));
     }
 
     private static String serviceAccount(Pod pod) {

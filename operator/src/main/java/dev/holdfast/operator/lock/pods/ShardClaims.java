@@ -65,7 +65,7 @@ public final class ShardClaims {
                 lock,
                 List.copyOf(byShard.values()),
                 claims,
-                pods.stream().filter(pod -> !LockHolders.isTerminated(pod)).toList(),
+                pods.stream().filter(pod -> !PodStates.isTerminated(pod)).toList(),
                 pods);
     }
 
@@ -74,7 +74,7 @@ public final class ShardClaims {
      * because a copy of the pod would have the annotation but not the condition.
      */
     public static Optional<ShardReport> shardReport(String lock, Pod pod) {
-        return LockHolders.lockConditionOf(lock, pod)
+        return PodReports.lockConditionOf(lock, pod)
                 .filter(condition -> condition.getStatus().equals("True"))
                 .map(_ -> pod.getMetadata().getAnnotations().get(PodContract.shardsAnnotation(lock)))
                 .flatMap(ShardReport::inAnnotation);
@@ -109,7 +109,7 @@ public final class ShardClaims {
      */
     private static boolean hasReportingSidecarExited(String lock, Pod pod, ShardReport report) {
         String written = Stream.concat(
-                        LockHolders.lockConditionOf(lock, pod)
+                        PodReports.lockConditionOf(lock, pod)
                                 .map(PodCondition::getLastTransitionTime)
                                 .map(Instant::parse)
                                 .stream(),
@@ -117,7 +117,7 @@ public final class ShardClaims {
                 .max(Comparator.naturalOrder())
                 .map(Instant::toString)
                 .orElse(null);
-        return LockHolders.isTerminated(pod) || LockHolders.hasSidecarExitedSince(written, pod);
+        return PodStates.isTerminated(pod) || PodStates.hasSidecarExitedSince(written, pod);
     }
 
     private static String name(Pod pod) {

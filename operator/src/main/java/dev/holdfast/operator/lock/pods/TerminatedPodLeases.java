@@ -31,13 +31,13 @@ public final class TerminatedPodLeases {
 
     public synchronized void onUpdate(Pod before, Pod updated) {
         if (!before.getMetadata().getUid().equals(updated.getMetadata().getUid())
-                || LockHolders.haveAllContainersExited(before)) {
+                || PodStates.haveAllContainersExited(before)) {
             return;
         }
-        for (String lock : LockHolders.locksOf(updated)) {
-            boolean isStopping = LockHolders.notHeldCause(lock, updated).equals(Optional.of(Cause.STOPPING));
+        for (String lock : PodReports.locksOf(updated)) {
+            boolean isStopping = PodReports.notHeldCause(lock, updated).equals(Optional.of(Cause.STOPPING));
             if (isStopping
-                    || LockHolders.isTerminated(updated)
+                    || PodStates.isTerminated(updated)
                     || updated.getMetadata().getDeletionTimestamp() != null) {
                 PodLockKey podLockKey = new PodLockKey(
                         updated.getMetadata().getNamespace(),
@@ -52,7 +52,7 @@ public final class TerminatedPodLeases {
                             new LastLeases(
                                     updated.getMetadata().getName(),
                                     tokens,
-                                    LockHolders.haveAllContainersExited(updated)));
+                                    PodStates.haveAllContainersExited(updated)));
                 }
                 if (leasesByPodAndLock.size() > MAX_TRACKED_PODS) {
                     leasesByPodAndLock.pollFirstEntry();

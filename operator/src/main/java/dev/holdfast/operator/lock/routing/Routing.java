@@ -5,6 +5,8 @@ import dev.holdfast.contract.LockFile.IdleUntil;
 import dev.holdfast.crds.DistributedLockSpec;
 import dev.holdfast.crds.DistributedLockSpec.Exposure;
 import dev.holdfast.operator.lock.pods.LockHolders;
+import dev.holdfast.operator.lock.pods.PodReports;
+import dev.holdfast.operator.lock.pods.PodStates;
 import io.fabric8.kubernetes.api.model.Pod;
 import io.fabric8.kubernetes.api.model.PodCondition;
 import java.time.Duration;
@@ -61,7 +63,7 @@ public record Routing(
      */
     public static Routing decide(DistributedLockSpec spec, LockHolders pods, Set<String> lostNodes, Instant now) {
         List<Pod> renewing = pods.livePods().stream()
-                .filter(pod -> pods.renewingUnreportedHolders().contains(podName(pod)) && LockHolders.isCandidate(pod))
+                .filter(pod -> pods.renewingUnreportedHolders().contains(podName(pod)) && PodStates.isCandidate(pod))
                 .toList();
         List<Pod> holders =
                 Stream.concat(pods.holderPods().stream(), renewing.stream()).toList();
@@ -76,7 +78,7 @@ public record Routing(
         // again, which repairs an old condition that a restore of etcd has brought back.
         Predicate<Pod> isSuperseded = pod -> unreportedSlots == 0
                 && markedAsNotHoldingByOperatorAt(pods, pod).isPresent();
-        Predicate<Pod> isLost = pod -> LockHolders.isOnLostKubernetesNode(pod)
+        Predicate<Pod> isLost = pod -> PodStates.isOnLostKubernetesNode(pod)
                 || Stream.ofNullable(pod.getSpec().getNodeName()).anyMatch(lostNodes::contains)
                 || isOlderThan(pod.getMetadata().getDeletionTimestamp(), TERMINATION_OVERDUE_AFTER, now)
                 || (isSuperseded.test(pod)
@@ -88,7 +90,7 @@ public record Routing(
         List<Pod> withoutTraffic = holders.stream()
                 .filter(pod -> !isReady(pod)
                         && (!spec.exposure().equals(Exposure.NONE)
-                                || LockHolders.hasReadinessGate(pods.lockName(), pod)))
+                                || PodReports.hasReadinessGate(pods.lockName(), pod)))
                 .toList();
         Predicate<Pod> isUnreachable = isLost;
         for (Pod holder : withoutTraffic.stream().filter(renewing::contains).toList()) {
@@ -133,14 +135,14 @@ public record Routing(
         if (!pods.isCampaigning(standby)) {
             return false;
         }
-        if (LockHolders.hasReadinessGate(pods.lockName(), holder)) {
+        if (PodReports.hasReadinessGate(pods.lockName(), holder)) {
             // A standby normally proves that it can update its pod by naming this holder in its pod condition. But the
             // condition names only one holder. If the lock has several, any recent transition of the condition, such as
             // at the standby's start or a hand-over, also counts as proof.
             Duration recently = spec.leaseDuration().plus(MAX_UNREADY_TIME_BEFORE_SUSPECTING_NODE.multipliedBy(2));
-            return LockHolders.conditionMessage(pods.lockName(), standby).follows(podName(holder))
+            return PodReports.conditionMessage(pods.lockName(), standby).follows(podName(holder))
                     || (spec.holders() > 1
-                            && LockHolders.lockConditionOf(pods.lockName(), standby)
+                            && PodReports.lockConditionOf(pods.lockName(), standby)
                                     .map(PodCondition::getLastTransitionTime)
                                     .filter(time -> !isOlderThan(time, recently, now))
                                     .isPresent());
@@ -157,7 +159,7 @@ public record Routing(
      * not, or if the sidecar has updated the condition since.
      */
     private static Optional<String> markedAsNotHoldingByOperatorAt(LockHolders pods, Pod pod) {
-        return LockHolders.lockConditionOf(pods.lockName(), pod)
+        return PodReports.lockConditionOf(pods.lockName(), pod)
                 .filter(it -> ConditionReasons.SUPERSEDED.equals(it.getReason()))
                 .map(PodCondition::getLastTransitionTime);
     }

@@ -13,6 +13,8 @@ import dev.holdfast.operator.api.EventRecorder;
 import dev.holdfast.operator.api.NameList;
 import dev.holdfast.operator.lock.pause.PauseController;
 import dev.holdfast.operator.lock.pods.LockHolders;
+import dev.holdfast.operator.lock.pods.PodReports;
+import dev.holdfast.operator.lock.pods.PodStates;
 import io.fabric8.kubernetes.api.model.Condition;
 import io.fabric8.kubernetes.api.model.ContainerState;
 import io.fabric8.kubernetes.api.model.ContainerStateWaiting;
@@ -90,14 +92,14 @@ public record DegradedCondition(String reason, String message, List<String> affe
      */
     private static Optional<DegradedCondition> detectStuckKey(DistributedLockSpec spec, LockHolders pods) {
         List<Pod> waiting = pods.podsReportedByRunningSidecar()
-                .filter(pod -> !LockHolders.isOnLostKubernetesNode(pod))
-                .filter(pod -> LockHolders.notHeldCause(pods.lockName(), pod).equals(Optional.of(Cause.KEY_STUCK)))
+                .filter(pod -> !PodStates.isOnLostKubernetesNode(pod))
+                .filter(pod -> PodReports.notHeldCause(pods.lockName(), pod).equals(Optional.of(Cause.KEY_STUCK)))
                 .toList();
         if (waiting.isEmpty()) {
             return Optional.empty();
         }
         List<String> holders = waiting.stream()
-                .flatMap(pod -> LockHolders.conditionMessage(pods.lockName(), pod).stuckKeyHolder().stream())
+                .flatMap(pod -> PodReports.conditionMessage(pods.lockName(), pod).stuckKeyHolder().stream())
                 .distinct()
                 .sorted()
                 .toList();
@@ -152,7 +154,7 @@ public record DegradedCondition(String reason, String message, List<String> affe
         }
         List<String> names = pods.livePods().stream()
                 .filter(pod -> pod.getMetadata().getDeletionTimestamp() == null
-                        && !LockHolders.hasReadinessGate(pods.lockName(), pod))
+                        && !PodReports.hasReadinessGate(pods.lockName(), pod))
                 .map(pod -> pod.getMetadata().getName())
                 .sorted()
                 .toList();
@@ -224,7 +226,7 @@ public record DegradedCondition(String reason, String message, List<String> affe
 
     private static Optional<DegradedCondition> detectHolderWithoutLiveWorker(LockHolders pods) {
         return pods.holderPods().stream()
-                .filter(pod -> LockHolders.reportsNoLiveWorker(pods.lockName(), pod))
+                .filter(pod -> PodReports.reportsNoLiveWorker(pods.lockName(), pod))
                 .findFirst()
                 .map(pod -> forProblemOfHolder(
                         "HolderWithoutWorker",

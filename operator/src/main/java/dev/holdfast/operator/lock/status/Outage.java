@@ -8,6 +8,8 @@ import dev.holdfast.crds.DistributedLockSpec.Exposure;
 import dev.holdfast.operator.lock.clusters.CrossClusterStatus;
 import dev.holdfast.operator.lock.pods.LockHolders;
 import dev.holdfast.operator.lock.pods.LockHolders.HeldLease;
+import dev.holdfast.operator.lock.pods.PodReports;
+import dev.holdfast.operator.lock.pods.PodStates;
 import dev.holdfast.operator.lock.routing.ServicePorts;
 import io.fabric8.kubernetes.api.model.Pod;
 import io.fabric8.kubernetes.api.model.PodCondition;
@@ -68,7 +70,7 @@ public record Outage(DegradedCondition condition, Duration gracePeriod) {
         }
         // Existing pods keep their readiness gate after it is removed from the lock's spec.
         boolean isExposed = !spec.exposure().equals(Exposure.NONE)
-                || pods.livePods().stream().anyMatch(pod -> LockHolders.hasReadinessGate(pods.lockName(), pod));
+                || pods.livePods().stream().anyMatch(pod -> PodReports.hasReadinessGate(pods.lockName(), pod));
         if (pods.leases().isEmpty()) {
             return isExposed ? detectNoHealthyPod(pods) : Optional.empty();
         }
@@ -88,11 +90,11 @@ public record Outage(DegradedCondition condition, Duration gracePeriod) {
     private static Optional<Outage> detectProgramUnderHoldfastRunNeverReady(
             DistributedLockSpec spec, LockHolders pods) {
         List<Pod> candidates =
-                pods.livePods().stream().filter(LockHolders::isCandidate).toList();
+                pods.livePods().stream().filter(PodStates::isCandidate).toList();
         // Require only one pod to report that it runs under holdfast-run, because a pod leaves that out of its
         // condition while it hands over after a failed appHealth check.
         boolean failEverywhere = spec.appHealth() != null
-                && candidates.stream().anyMatch(pod -> LockHolders.runsUnderHoldfastRun(pods.lockName(), pod))
+                && candidates.stream().anyMatch(pod -> PodReports.runsUnderHoldfastRun(pods.lockName(), pod))
                 && candidates.stream()
                         .allMatch(
                                 pod -> conditionIfFalse("ContainersReady", pod).isPresent());
@@ -112,7 +114,7 @@ public record Outage(DegradedCondition condition, Duration gracePeriod) {
     private static Outage holderNotReadyOutage(
             DistributedLockSpec spec, LockHolders pods, Function<HeldLease, Optional<String>> whyHolderStays) {
         HeldLease heldLease = pods.leases().getFirst();
-        Duration gracePeriod = pods.holderPods().stream().anyMatch(LockHolders::wasNeverReady)
+        Duration gracePeriod = pods.holderPods().stream().anyMatch(PodStates::wasNeverReady)
                 ? OUTAGE_GRACE_PERIOD_FOR_STARTUP
                 : OUTAGE_GRACE_PERIOD_FOR_HAND_OVER;
         return new Outage(
@@ -120,9 +122,7 @@ public record Outage(DegradedCondition condition, Duration gracePeriod) {
                         REASON_HOLDER_NOT_READY,
                         heldLease.pod(),
                         "it gets no traffic, because " + whyNotReady(pods.lockName(), heldLease, whyHolderStays)),
-                LockHolders.runsUnderHoldfastRun(pods.lockName(), heldLease.pod())
-                        ? startupTimeout(spec)
-                        : gracePeriod);
+                PodReports.runsUnderHoldfastRun(pods.lockName(), heldLease.pod()) ? startupTimeout(spec) : gracePeriod);
     }
 
     private static String whyNotReady(
@@ -136,8 +136,8 @@ public record Outage(DegradedCondition condition, Duration gracePeriod) {
                     + whyHolderStays.apply(heldLease).map(why -> "; " + why).orElse("")
                     + "; check its readiness probe and its log, or hand the lock over";
         }
-        return LockHolders.locksOf(pod).stream()
-                .filter(other -> !other.equals(lock) && LockHolders.hasReadinessGate(other, pod))
+        return PodReports.locksOf(pod).stream()
+                .filter(other -> !other.equals(lock) && PodReports.hasReadinessGate(other, pod))
                 .filter(other ->
                         conditionIfFalse(PodContract.conditionType(other), pod).isPresent())
                 .min(Comparator.naturalOrder())
@@ -169,7 +169,7 @@ public record Outage(DegradedCondition condition, Duration gracePeriod) {
      */
     private static Optional<Outage> detectNoHealthyPod(LockHolders pods) {
         List<Pod> candidates =
-                pods.livePods().stream().filter(LockHolders::isCandidate).toList();
+                pods.livePods().stream().filter(PodStates::isCandidate).toList();
         if (candidates.stream()
                 .anyMatch(pod -> whyCannotAcquire(pods.lockName(), pod).isEmpty())) {
             return Optional.empty();
@@ -188,29 +188,29 @@ public record Outage(DegradedCondition condition, Duration gracePeriod) {
      * missing quorum is left out, because the lock's condition {@code Ready} already reports it.
      */
     private static Optional<String> whyCannotAcquire(String lock, Pod pod) {
-        Optional<Cause> cause = LockHolders.notHeldCause(lock, pod);
+        Optional<Cause> cause = PodReports.notHeldCause(lock, pod);
         if (cause.equals(Optional.of(Cause.UNHEALTHY))) {
             return Optional.of("fails the lock's appHealth, or its application does not run; read its log");
         }
         if (cause.equals(Optional.of(Cause.LACKS_EARLIER_LOCK))) {
             return Optional.of("waits for an earlier lock of its list; see who holds that lock");
         }
-        boolean isFailing = LockHolders.conditionMessage(lock, pod).has(Flag.FAILING)
-                || LockHolders.reportsNoLiveWorker(lock, pod)
-                || (LockHolders.runsUnderHoldfastRun(lock, pod)
+        boolean isFailing = PodReports.conditionMessage(lock, pod).has(Flag.FAILING)
+                || PodReports.reportsNoLiveWorker(lock, pod)
+                || (PodReports.runsUnderHoldfastRun(lock, pod)
                         && conditionIfFalse("ContainersReady", pod).isPresent());
         return isFailing ? Optional.of("is failing; read its log") : Optional.empty();
     }
 
     private static Optional<Outage> detectHolderNotUsingLock(LockHolders pods) {
         if (!pods.holderPods().stream()
-                .allMatch(pod ->
-                        LockHolders.conditionMessage(pods.lockName(), pod).has(Flag.NEVER_ASKED))) {
+                .allMatch(
+                        pod -> PodReports.conditionMessage(pods.lockName(), pod).has(Flag.NEVER_ASKED))) {
             return Optional.empty();
         }
         return pods.livePods().stream()
                 .filter(pod -> pods.isCampaigning(pod)
-                        && LockHolders.conditionMessage(pods.lockName(), pod).has(Flag.ASKING))
+                        && PodReports.conditionMessage(pods.lockName(), pod).has(Flag.ASKING))
                 .map(pod -> pod.getMetadata().getName())
                 .min(Comparator.naturalOrder())
                 .map(waiting -> DegradedCondition.forProblemOfHolder(

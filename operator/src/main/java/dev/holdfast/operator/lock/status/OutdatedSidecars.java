@@ -3,6 +3,8 @@ package dev.holdfast.operator.lock.status;
 import dev.holdfast.contract.ConditionReasons;
 import dev.holdfast.operator.lock.migration.ShardMigration;
 import dev.holdfast.operator.lock.pods.LockHolders;
+import dev.holdfast.operator.lock.pods.PodReports;
+import dev.holdfast.operator.lock.pods.PodStates;
 import io.fabric8.kubernetes.api.model.ContainerStatus;
 import io.fabric8.kubernetes.api.model.Pod;
 import io.fabric8.kubernetes.api.model.Secret;
@@ -25,7 +27,7 @@ final class OutdatedSidecars {
     static String restartAdvice(Secret secret, LockHolders pods) {
         Instant created = Instant.parse(secret.getMetadata().getCreationTimestamp());
         List<Pod> outdated = pods.livePods().stream()
-                .filter(pod -> LockHolders.lockConditionOf(pods.lockName(), pod)
+                .filter(pod -> PodReports.lockConditionOf(pods.lockName(), pod)
                         .filter(condition -> ConditionReasons.NO_QUORUM.equals(condition.getReason()))
                         .isPresent())
                 .filter(pod -> pod.getStatus().getInitContainerStatuses().stream()
@@ -39,7 +41,7 @@ final class OutdatedSidecars {
 
     private static boolean startedBefore(ContainerStatus sidecar, Instant time) {
         String started =
-                LockHolders.isRunning(sidecar) ? sidecar.getState().getRunning().getStartedAt() : null;
+                PodStates.isRunning(sidecar) ? sidecar.getState().getRunning().getStartedAt() : null;
         return started != null && Instant.parse(started).isBefore(time);
     }
 }

@@ -4,6 +4,7 @@ import static java.util.stream.Collectors.joining;
 
 import dev.holdfast.contract.ConnectionFailure;
 import dev.holdfast.operator.lock.pods.LockHolders;
+import dev.holdfast.operator.lock.pods.PodReports;
 import java.util.List;
 import java.util.Optional;
 import java.util.regex.Matcher;
@@ -25,7 +26,7 @@ final class RedisUnreachableMessage {
 
     static String message(LockHolders pods, List<String> addresses) {
         Optional<ConnectionFailure> seen = ConnectionFailure.mostCommon(pods.livePods().stream()
-                .flatMap(pod -> LockHolders.conditionMessage(pods.lockName(), pod).connectionFailure().stream())
+                .flatMap(pod -> PodReports.conditionMessage(pods.lockName(), pod).connectionFailure().stream())
                 .toList());
         String nodes = describeAddresses(addresses);
         return "the Redis nodes vote, but no sidecar of this lock reaches a quorum of them; "

@@ -4,6 +4,7 @@ import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.operator.api.Conditions;
 import dev.holdfast.operator.api.Json;
 import dev.holdfast.operator.lock.pods.LockHolders;
+import dev.holdfast.operator.lock.pods.PodReports;
 import dev.holdfast.operator.lock.routing.Routing;
 import io.fabric8.kubernetes.api.model.Pod;
 import java.nio.charset.StandardCharsets;
@@ -33,7 +34,7 @@ public final class SettingsAppliedCondition {
     public static List<Pod> podsWithEarlierSettings(DistributedLock lock, LockHolders pods) {
         String current = revisionOf(lock);
         return pods.podsReportedByRunningSidecar()
-                .filter(pod -> LockHolders.conditionMessage(pods.lockName(), pod)
+                .filter(pod -> PodReports.conditionMessage(pods.lockName(), pod)
                         .revision()
                         .filter(revision -> !revision.equals(current))
                         .isPresent())

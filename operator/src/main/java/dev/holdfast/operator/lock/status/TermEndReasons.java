@@ -13,6 +13,8 @@ import dev.holdfast.operator.lock.handover.Succession;
 import dev.holdfast.operator.lock.migration.ShardResize;
 import dev.holdfast.operator.lock.pods.LockHolders;
 import dev.holdfast.operator.lock.pods.LockHolders.HeldLease;
+import dev.holdfast.operator.lock.pods.PodReports;
+import dev.holdfast.operator.lock.pods.PodStates;
 import dev.holdfast.operator.lock.pods.ShardClaims;
 import io.fabric8.kubernetes.api.model.Pod;
 import io.fabric8.kubernetes.api.model.PodCondition;
@@ -178,7 +180,7 @@ public record TermEndReasons(DistributedLockSpec spec, LockHolders pods, Instant
                     until.minus(spec.leaseDuration()).minus(TIMESTAMP_TOLERANCE).toString();
             return !now.isAfter(until.plus(MAX_REPORT_DELAY_FOR_GRACEFUL_SHARD_RELEASE))
                     ? SHARD_RELEASED
-                    : LockHolders.hasSidecarExitedSince(lastRenewal, pod) ? SIDECAR_CRASHED : OBSERVED_TOO_LATE;
+                    : PodStates.hasSidecarExitedSince(lastRenewal, pod) ? SIDECAR_CRASHED : OBSERVED_TOO_LATE;
         }
         Optional<PodCondition> report = notHeldConditionSetBySidecar(pod);
         Cause cause = report.flatMap(
@@ -193,8 +195,8 @@ public record TermEndReasons(DistributedLockSpec spec, LockHolders pods, Instant
             return reasonFromHandoverRequest(pod, term)
                     .orElse(new EndReason("Released", "its pod or its sidecar ended"));
         }
-        if (LockHolders.isTerminated(pod)
-                || LockHolders.hasSidecarExitedSince(reportedSince, pod)
+        if (PodStates.isTerminated(pod)
+                || PodStates.hasSidecarExitedSince(reportedSince, pod)
                 || cause == Cause.STARTING) {
             return SIDECAR_CRASHED;
         }
@@ -252,7 +254,7 @@ public record TermEndReasons(DistributedLockSpec spec, LockHolders pods, Instant
 
     /** The pod's condition for this lock, if its own sidecar, and not the operator, has set it to false. */
     private Optional<PodCondition> notHeldConditionSetBySidecar(Pod pod) {
-        return LockHolders.lockConditionOf(pods.lockName(), pod)
+        return PodReports.lockConditionOf(pods.lockName(), pod)
                 .filter(condition -> condition.getStatus().equals("False")
                         && !ConditionReasons.SUPERSEDED.equals(condition.getReason()));
     }

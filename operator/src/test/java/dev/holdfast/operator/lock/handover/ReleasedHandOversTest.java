@@ -9,7 +9,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.holdfast.contract.ConditionMessage.Flag;
 import dev.holdfast.contract.ResignRequest;
 import dev.holdfast.operator.Released;
-import dev.holdfast.operator.lock.pods.LockHolders;
+import dev.holdfast.operator.lock.pods.PodReports;
 import io.fabric8.kubernetes.api.model.Pod;
 import java.time.Instant;
 import java.util.Set;
@@ -49,7 +49,7 @@ class ReleasedHandOversTest {
     }
 
     private Set<Flag> flags(String pod) {
-        return LockHolders.conditionMessage("payments", version.object(Pod.class, pod))
+        return PodReports.conditionMessage("payments", version.object(Pod.class, pod))
                 .flags();
     }
 }

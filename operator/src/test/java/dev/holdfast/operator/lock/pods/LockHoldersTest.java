@@ -115,7 +115,7 @@ class LockHoldersTest {
                 .endMetadata()
                 .build();
 
-        assertThat(LockHolders.locksOf(pod)).hasSize(64).contains("lock-0", "lock-63");
+        assertThat(PodReports.locksOf(pod)).hasSize(64).contains("lock-0", "lock-63");
     }
 
     @Test

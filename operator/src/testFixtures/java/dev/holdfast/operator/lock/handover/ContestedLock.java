@@ -7,6 +7,7 @@ import dev.holdfast.crds.DistributedLockSpec;
 import dev.holdfast.crds.DistributedLockStatus.TermRecord;
 import dev.holdfast.operator.lock.handover.Revisions.PodRevision;
 import dev.holdfast.operator.lock.pods.LockHolders;
+import dev.holdfast.operator.lock.pods.PodReports;
 import io.fabric8.kubernetes.api.model.ContainerState;
 import io.fabric8.kubernetes.api.model.ContainerStateRunning;
 import io.fabric8.kubernetes.api.model.ContainerStatusBuilder;
@@ -111,7 +112,7 @@ final class ContestedLock {
     }
 
     ContestedLock reportFlags(String pod, Flag... flags) {
-        LockHolders.lockConditionOf(NAME, pod(pod))
+        PodReports.lockConditionOf(NAME, pod(pod))
                 .orElseThrow()
                 .setMessage(new ConditionMessage(0, Set.of(flags), "").text());
         return this;

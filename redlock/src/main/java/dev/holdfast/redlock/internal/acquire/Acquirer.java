@@ -14,7 +14,7 @@ import java.util.stream.Stream;
  */
 interface Acquirer {
 
-    /** Starts contending after this initial backoff. See {@link Contender#start(Duration)}. */
+    /** Starts contending after this initial backoff. See {@link InternalContender#start(Duration)}. */
     void start(Duration initialBackoff);
 
     /** Moves the waiter to the queue position of this priority and preference. See {@link InternalContender#setPriority}. */

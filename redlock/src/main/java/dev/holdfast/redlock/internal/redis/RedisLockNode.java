@@ -53,31 +53,17 @@ final class RedisLockNode implements LockNode {
      */
     private static final int MAX_BATCH_SIZE = 64;
 
-    /**
-     * The first reconnect backoff. It grows exponentially, and has jitter because many processes lose a node at the
-     * same time.
-     */
-    private static final long MIN_RECONNECT_BACKOFF_NANOS = 20_000_000;
-
-    private static final long MAX_RECONNECT_BACKOFF_NANOS = 1_000_000_000;
-
     private final NodeSet set;
-    private final Optional<NodeResolver> resolver;
     private final int nodeIndex;
     private final Environment environment;
     private final Scripts scripts;
+    private final NodeConnector connector;
     private final SerialExecutor serialExecutor;
     /** Runs the callbacks for replies and notifications, in the order in which the Redis node sent them. */
     private final SerialExecutor callbackExecutor;
 
     /** The number of replies that the reader thread has dispatched, but that no task has handled yet. */
     private final AtomicInteger unhandledReplyCount = new AtomicInteger();
-
-    /**
-     * The most recently opened connection, even during its handshake, so that {@link #close} can abort it from any
-     * thread.
-     */
-    private volatile @Nullable NodeConnection lastOpenedConnection;
 
     private volatile boolean closed;
     private volatile @Nullable Tick lastSentAt;
@@ -107,12 +93,6 @@ final class RedisLockNode implements LockNode {
      */
     private @Nullable Failure disconnectFailure;
 
-    /** The backoff before the next attempt to connect. */
-    private long reconnectBackoffNanos = MIN_RECONNECT_BACKOFF_NANOS;
-
-    /** Whether an attempt to connect, or the backoff before one, is in progress. */
-    private boolean isConnecting;
-
     private boolean hasAttemptedConnect;
     private final Timeouts timeouts;
     private boolean isTimeoutCheckScheduled;
@@ -124,12 +104,12 @@ final class RedisLockNode implements LockNode {
 
     RedisLockNode(NodeSet set, Optional<NodeResolver> resolver, int nodeIndex, Environment environment) {
         this.set = set;
-        this.resolver = resolver;
         this.nodeIndex = nodeIndex;
         this.environment = environment;
         this.handshake = new Handshake(set, nodeIndex);
         this.scripts = new Scripts(set, nodeIndex);
         this.serialExecutor = new SerialExecutor(environment);
+        this.connector = new NodeConnector(set, resolver, nodeIndex, environment, serialExecutor);
         this.callbackExecutor = new SerialExecutor(environment);
         this.timeouts = new Timeouts(environment.now());
     }
@@ -200,40 +180,13 @@ final class RedisLockNode implements LockNode {
     @Override
     public void close() {
         closed = true;
-        abortLastOpenedConnection();
+        connector.abort();
         serialExecutor.run(() -> disconnect(new Failure("closed")));
-    }
-
-    private void abortLastOpenedConnection() {
-        NodeConnection lastOpened = lastOpenedConnection;
-        if (lastOpened != null) {
-            lastOpened.abort();
-        }
-    }
-
-    /**
-     * Makes one attempt to connect and perform the handshake. It runs on its own thread, because both DNS and the
-     * handshake block. A node can send anything, so any exception means that it is unreachable.
-     */
-    private void connectAndHandshake() {
-        NodeConnection fresh = null;
-        try {
-            NodeConnection connected = NodeConnection.open(set.nodes().get(nodeIndex), set.security(), resolver);
-            lastOpenedConnection = connected;
-            fresh = connected;
-            Handshake checked = new Handshake(set, nodeIndex);
-            Optional<AdmissionMarker> admitted = checked.perform(connected);
-            serialExecutor.run(() -> onConnected(connected, checked, admitted));
-        } catch (RuntimeException | Error e) {
-            Optional.ofNullable(fresh).ifPresent(NodeConnection::abort);
-            serialExecutor.run(() -> onConnectFailure(e));
-        }
     }
 
     // Everything below runs on the serial executor, one task at a time.
 
     private void onConnectFailure(Throwable e) {
-        isConnecting = false;
         if (connection == null) {
             disconnectFailure = null;
             disconnectOnError(e);
@@ -242,9 +195,8 @@ final class RedisLockNode implements LockNode {
         }
     }
 
-    private void onConnected(
-            NodeConnection fresh, Handshake completedHandshake, Optional<AdmissionMarker> reportedMarker) {
-        isConnecting = false;
+    private void onConnected(NodeConnector.Connected connected) {
+        NodeConnection fresh = connected.connection();
         if (closed
                 || (connection != null && (!isUnresponsive(environment.now()) || hasUnhandledResponse(connection)))) {
             fresh.abort();
@@ -252,7 +204,7 @@ final class RedisLockNode implements LockNode {
         }
         closeCurrentConnection(Failures.RESPONSE_TIMED_OUT);
         disconnectFailure = null;
-        handshake = completedHandshake;
+        handshake = connected.handshake();
         connection = fresh;
         try {
             fresh.startReaderThread(
@@ -271,7 +223,7 @@ final class RedisLockNode implements LockNode {
             disconnectOnError(e);
             return;
         }
-        admissionMarker = reportedMarker.orElse(null);
+        admissionMarker = connected.marker().orElse(null);
         subscriptions.onConnected();
         scheduleCallback(connectionListener);
         write();
@@ -291,7 +243,7 @@ final class RedisLockNode implements LockNode {
         queuedRenewals.clear();
         queuedRequests.clear();
         scheduleCallback(connectionListener);
-        if (!closed && !isConnecting) {
+        if (!closed && !connector.isBusy()) {
             scheduleReconnect();
         }
     }
@@ -315,18 +267,11 @@ final class RedisLockNode implements LockNode {
     }
 
     private void scheduleReconnect() {
-        isConnecting = true;
-        long jittered =
-                (long) (reconnectBackoffNanos * (0.5 + environment.random().nextDouble() / 2));
-        reconnectBackoffNanos = Math.min(2 * reconnectBackoffNanos, MAX_RECONNECT_BACKOFF_NANOS);
-        environment.after(
-                jittered,
-                () -> serialExecutor.run(() -> {
-                    isConnecting = false;
-                    if (connection == null) {
-                        connect();
-                    }
-                }));
+        connector.backOff(() -> {
+            if (connection == null) {
+                connect();
+            }
+        });
     }
 
     private void disconnectOnError(Throwable e) {
@@ -375,17 +320,9 @@ final class RedisLockNode implements LockNode {
     }
 
     private void connect() {
-        if (!closed && !isConnecting) {
-            isConnecting = true;
+        if (!closed && !connector.isBusy()) {
             disconnectFailure = null;
-            try {
-                Thread.ofPlatform()
-                        .daemon()
-                        .name("holdfast-connect-" + nodeIndex)
-                        .start(this::connectAndHandshake);
-            } catch (OutOfMemoryError noThread) {
-                onConnectFailure(noThread); // Schedule a retry, or no further attempt would follow.
-            }
+            connector.connect(this::onConnected, this::onConnectFailure);
         }
     }
 
@@ -484,8 +421,7 @@ final class RedisLockNode implements LockNode {
     }
 
     private void onCommandReply(Object answer) {
-        reconnectBackoffNanos =
-                MIN_RECONNECT_BACKOFF_NANOS; // Reset only now: a node may accept connections but never reply.
+        connector.resetBackoff(); // Reset only now: a node may accept connections but never reply.
         failureCause = Optional.empty();
         NodeCall call = callsInFlight.peek();
         if (call == null) {
@@ -636,7 +572,7 @@ final class RedisLockNode implements LockNode {
 
     private void failTimedOutRequests(Tick now) {
         boolean isConnected = connection != null;
-        Failure failure = isConnected ? Failures.RESPONSE_TIMED_OUT : notConnectedFailure();
+        Failure failure = isConnected ? Failures.RESPONSE_TIMED_OUT : connector.timeoutFailure();
         forEachPending(pendingRequest -> {
             if (pendingRequest.ageStopwatch.elapsedNanos(now)
                     >= timeouts.requestTimeoutNanos(pendingRequest.request, isConnected)) {
@@ -654,12 +590,6 @@ final class RedisLockNode implements LockNode {
 
     private boolean isUnresponsive(Tick now) {
         return !callsInFlight.isEmpty() && timeouts.isUnresponsive(now);
-    }
-
-    private Failure notConnectedFailure() {
-        NodeSet.Endpoint endpoint = set.nodes().get(nodeIndex);
-        boolean waitsForDns = resolver.filter(it -> it.isBlockedOnDns(endpoint)).isPresent();
-        return waitsForDns ? Failures.NO_DNS_RESPONSE : Failures.CONNECT_TIMED_OUT;
     }
 
     // The following methods handle Pub/Sub subscriptions and their notifications.
@@ -681,65 +611,5 @@ final class RedisLockNode implements LockNode {
             callsInFlight.remove();
         }
         subscriptions.onMessage(kind, name, message);
-    }
-
-    /** A request that is waiting for its reply. */
-    private static final class PendingRequest {
-        private Request request;
-        private final BiConsumer<Reply, Optional<Voter>> onReply;
-        private final Stopwatch ageStopwatch;
-        private boolean isCompleted;
-
-        PendingRequest(Request request, BiConsumer<Reply, Optional<Voter>> reply, Tick sent) {
-            this.request = request;
-            this.onReply = reply;
-            this.ageStopwatch = new Stopwatch(sent);
-        }
-    }
-
-    /**
-     * One Redis command, which gets one reply. It carries a batch of lock requests, one request about the node itself,
-     * or a subscription change.
-     */
-    private static final class NodeCall {
-        private final List<PendingRequest> requests;
-        private final @Nullable AdmissionMarker admissionMarker;
-        private final @Nullable Command subscriptionCommand;
-        private final @Nullable String channel;
-        private boolean sendScriptSource;
-        private Functions.MemoryMode memoryMode = Functions.MemoryMode.NORMAL;
-
-        NodeCall(List<PendingRequest> requests, @Nullable AdmissionMarker admissionMarker) {
-            this.requests = requests;
-            this.admissionMarker = admissionMarker;
-            this.subscriptionCommand = null;
-            this.channel = null;
-        }
-
-        NodeCall(Command command, String channel) {
-            this.requests = List.of();
-            this.admissionMarker = null;
-            this.subscriptionCommand = command;
-            this.channel = channel;
-        }
-
-        boolean hasLockRequests() {
-            return !requests.isEmpty() && requests.getFirst().request instanceof Request.OnLock;
-        }
-
-        CommandArguments encode(Scripts scripts) {
-            if (subscriptionCommand != null && channel != null) {
-                return new CommandArguments(subscriptionCommand).add(channel);
-            }
-            List<Request.OnLock> onLocks = new ArrayList<>(requests.size());
-            for (PendingRequest pendingRequest : requests) {
-                if (pendingRequest.request instanceof Request.OnLock onLock) {
-                    onLocks.add(onLock);
-                }
-            }
-            return admissionMarker == null || onLocks.isEmpty()
-                    ? scripts.encodeStatusOrAdmissionRequest(requests.getFirst().request, sendScriptSource)
-                    : scripts.encodeLockRequests(onLocks, admissionMarker, sendScriptSource, memoryMode);
-        }
     }
 }
