@@ -14,7 +14,7 @@ public final class ShardedPods {
 
     private ShardedPods() {}
 
-    /** @param spec YAML in one line */
+    /** Returns a lock with this spec, which is YAML in one line. */
     public static DistributedLock lock(String spec) {
         DistributedLock lock = new DistributedLock();
         lock.getMetadata().setName("orders");
@@ -24,7 +24,7 @@ public final class ShardedPods {
         return lock;
     }
 
-    /** @param note of the webhook, such as {@code orders=16} */
+    /** Returns a new pod with this note of the webhook, such as {@code orders=16}. */
     public static Pod starting(String name, String created, String note) {
         return Serialization.unmarshal("""
                 {"metadata":{"name":"%1$s","uid":"%1$s","creationTimestamp":"%2$s",

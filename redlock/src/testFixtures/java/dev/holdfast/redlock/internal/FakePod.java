@@ -4,6 +4,7 @@ import dev.holdfast.redlock.Acquisition;
 import dev.holdfast.redlock.Lock;
 import dev.holdfast.redlock.internal.lease.InternalLease;
 import dev.holdfast.redlock.internal.protocol.SafetyRules;
+import dev.holdfast.redlock.internal.store.FakeDirectory;
 import dev.holdfast.redlock.internal.store.SavedLeases;
 import java.time.Duration;
 import java.util.Optional;

@@ -10,6 +10,7 @@ import dev.holdfast.redlock.Lease.Renewal;
 import dev.holdfast.redlock.Lock;
 import dev.holdfast.redlock.internal.lease.InternalLease;
 import dev.holdfast.redlock.internal.protocol.SafetyRules;
+import dev.holdfast.redlock.internal.store.FakeDirectory;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;

@@ -7,6 +7,7 @@ import dev.holdfast.redlock.internal.Statistics.Count;
 import dev.holdfast.redlock.internal.loop.RequestBatcher;
 import dev.holdfast.redlock.internal.protocol.LockNode;
 import dev.holdfast.redlock.internal.protocol.Request;
+import dev.holdfast.redlock.internal.store.FakeDirectory;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Executor;

@@ -110,7 +110,7 @@ public final class Simulation {
         return base / 2 + random.below(base);
     }
 
-    /** @throws Violation if an invariant of the protocol is broken */
+    /** Runs the schedule, and throws a {@link Violation} if an invariant of the protocol is broken. */
     public void run() {
         faultInjector.start();
         operator.start();

@@ -3,7 +3,7 @@ package dev.holdfast.sidecar.mutex;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.redlock.Tick;
-import dev.holdfast.redlock.internal.ReleasedLeases;
+import dev.holdfast.redlock.internal.store.ReleasedLeases;
 import dev.holdfast.sidecar.mutex.Mutex.AcquireOptions;
 import java.io.IOException;
 import java.time.Duration;

@@ -276,7 +276,7 @@ final class SlotSearch implements Acquirer, SlotScanner.Reader, SlotWatchLimiter
         }
     }
 
-    /** How long until the lock may be free after this refusal, or {@link WaitMode#FOREVER} if that is unknown. */
+    /** How long until the lock may be free after this refusal, or {@link Contender#FOREVER} if that is unknown. */
     private static Duration retryAfter(Acquisition refusal) {
         return switch (refusal) {
             case Acquisition.HeldByAnother(var _, var retryAfter) -> retryAfter;

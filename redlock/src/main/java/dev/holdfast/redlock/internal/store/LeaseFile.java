@@ -41,7 +41,7 @@ public final class LeaseFile {
      */
     static final int MAX_FILE_BYTES = 6 << 20;
 
-    public static final int CLOCK_ID_BYTES = 32;
+    static final int CLOCK_ID_BYTES = 32;
 
     private static final long MAGIC = 0x484f4c4446415354L;
     private static final int HEADER_VERSION_OFFSET = 8;
@@ -81,7 +81,7 @@ public final class LeaseFile {
     private volatile boolean closed;
 
     /** The storage behind the file. */
-    public interface Storage {
+    interface Storage {
         /**
          * Pads the storage with zeros to this size, and returns a buffer for all of it. No later write into that buffer
          * can fail.
@@ -109,8 +109,7 @@ public final class LeaseFile {
      * @param validCellMarker a random number
      * @param warningLog receives a message the first time that a record does not fit
      */
-    public LeaseFile(Storage storage, byte[] clockId, long validCellMarker, Consumer<String> warningLog)
-            throws IOException {
+    LeaseFile(Storage storage, byte[] clockId, long validCellMarker, Consumer<String> warningLog) throws IOException {
         this.storage = storage;
         this.validCellMarker = validCellMarker | 1; // Zero stands for an erased cell.
         this.warningLog = warningLog;
@@ -127,7 +126,7 @@ public final class LeaseFile {
      *
      * @param warningLog receives the reason if the whole file is ignored
      */
-    public static List<byte[]> read(ByteBuffer file, byte[] clockId, Consumer<String> warningLog) {
+    static List<byte[]> read(ByteBuffer file, byte[] clockId, Consumer<String> warningLog) {
         String headerProblem = headerProblem(file, clockId);
         if (!headerProblem.isEmpty()) {
             warningLog.accept("the saved leases are ignored: " + headerProblem);

@@ -108,7 +108,7 @@ public record SavedLease(
     }
 
     /** Parses the output of {@link #toBytes}; empty if the bytes are malformed. */
-    public static Optional<SavedLease> fromBytes(byte[] bytes) {
+    static Optional<SavedLease> fromBytes(byte[] bytes) {
         try (DataInputStream in = new DataInputStream(new ByteArrayInputStream(bytes))) {
             SavedLease read = new SavedLease(
                     in.readUTF(),

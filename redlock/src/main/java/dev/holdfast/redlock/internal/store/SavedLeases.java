@@ -65,7 +65,7 @@ public final class SavedLeases implements AutoCloseable {
      * Creates the store, and copies the leases that an earlier process saved into this process's file. They can then
      * still be resumed if this process dies too.
      */
-    public SavedLeases(List<byte[]> earlier, LeaseFile file, Closeable directoryLock) {
+    SavedLeases(List<byte[]> earlier, LeaseFile file, Closeable directoryLock) {
         this.file = file;
         this.directoryLock = directoryLock;
         for (byte[] bytes : earlier) {

@@ -36,7 +36,7 @@ import java.util.function.Consumer;
  * <p>The content is kept on the heap, and each change is written through. With a memory-mapped file, a truncation would
  * raise SIGBUS. The class uses {@link RandomAccessFile}, because an interrupt of the calling thread closes a channel.
  */
-public final class ShmFile implements LeaseFile.Storage, Closeable {
+final class ShmFile implements LeaseFile.Storage, Closeable {
 
     private static final int BLOCK_BYTES = 128;
 
@@ -74,8 +74,7 @@ public final class ShmFile implements LeaseFile.Storage, Closeable {
      * @param onEarlierContent receives the earlier process's last content, if the file is intact
      * @param warningLog receives the reason why an earlier file is ignored, and reports of failed writes
      */
-    public ShmFile(
-            Path path, int size, Clock wallClock, Consumer<ByteBuffer> onEarlierContent, Consumer<String> warningLog)
+    ShmFile(Path path, int size, Clock wallClock, Consumer<ByteBuffer> onEarlierContent, Consumer<String> warningLog)
             throws IOException {
         this.path = path;
         this.size = size / BLOCK_BYTES * BLOCK_BYTES;

@@ -3,7 +3,7 @@ package dev.holdfast.redlock.internal.election;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.redlock.Tick;
-import dev.holdfast.redlock.internal.ReleasedLeases;
+import dev.holdfast.redlock.internal.store.ReleasedLeases;
 import java.io.IOException;
 import java.time.Instant;
 import org.junit.jupiter.api.Test;

@@ -4,7 +4,6 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.redlock.Tick;
-import dev.holdfast.redlock.internal.FakeDirectory;
 import dev.holdfast.redlock.internal.protocol.Acknowledgement;
 import dev.holdfast.redlock.internal.protocol.ExternalNode.Voter;
 import dev.holdfast.redlock.internal.protocol.GrantedValidity;

@@ -3,8 +3,6 @@ package dev.holdfast.redlock.internal.store;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.holdfast.redlock.internal.FakeDirectory;
-import dev.holdfast.redlock.internal.FileDamage;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.file.Files;

@@ -1,4 +1,4 @@
-package dev.holdfast.redlock.internal;
+package dev.holdfast.redlock.internal.store;
 
 import static java.nio.file.StandardCopyOption.ATOMIC_MOVE;
 import static org.awaitility.Awaitility.await;

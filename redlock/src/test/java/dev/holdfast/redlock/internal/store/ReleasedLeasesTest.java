@@ -1,9 +1,8 @@
-package dev.holdfast.redlock.internal;
+package dev.holdfast.redlock.internal.store;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.tuple;
 
-import dev.holdfast.redlock.internal.store.SavedLease;
 import java.io.IOException;
 import java.time.Duration;
 import org.junit.jupiter.api.Test;

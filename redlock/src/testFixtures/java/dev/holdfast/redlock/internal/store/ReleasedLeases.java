@@ -1,8 +1,5 @@
-package dev.holdfast.redlock.internal;
+package dev.holdfast.redlock.internal.store;
 
-import dev.holdfast.redlock.internal.store.LeaseFile;
-import dev.holdfast.redlock.internal.store.SavedLease;
-import dev.holdfast.redlock.internal.store.ShmFile;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.ByteBuffer;

@@ -1,7 +1,5 @@
-package dev.holdfast.redlock.internal;
+package dev.holdfast.redlock.internal.store;
 
-import dev.holdfast.redlock.internal.store.LeaseFile;
-import dev.holdfast.redlock.internal.store.SavedLeases;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
@@ -12,7 +10,7 @@ import java.util.List;
 /** An in-memory directory for {@link SavedLeases}, with the real file format. */
 public final class FakeDirectory {
 
-    public static final byte[] CLOCKS = new byte[LeaseFile.CLOCK_ID_BYTES];
+    static final byte[] CLOCKS = new byte[LeaseFile.CLOCK_ID_BYTES];
 
     public final List<String> problems = new ArrayList<>();
 
@@ -23,7 +21,7 @@ public final class FakeDirectory {
     private long files;
 
     /** What the next process gets. Earlier processes keep writing to their own files, which no process reads. */
-    SavedLeases open() {
+    public SavedLeases open() {
         List<byte[]> earlier = files == 0 ? List.of() : read(bytes());
         return new SavedLeases(earlier, newFile(), () -> {});
     }
