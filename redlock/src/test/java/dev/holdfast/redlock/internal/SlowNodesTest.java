@@ -44,6 +44,20 @@ class SlowNodesTest {
     }
 
     @Test
+    void hungNodeDelaysNeitherAnAcquisitionNorARelease() {
+        nodes.server(2).reachable(false);
+
+        CompletableFuture<Acquisition> asked = acquireAsync(a, LOCK, Duration.ZERO);
+        nodes.advance(VirtualNodes.ROUND_TRIP.multipliedBy(2));
+        assertThat(asked).isCompletedWithValueMatching(Acquisition.Acquired.class::isInstance);
+
+        CompletableFuture<Boolean> released =
+                ((Acquisition.Acquired) asked.join()).lease().release();
+        nodes.advance(VirtualNodes.ROUND_TRIP);
+        assertThat(released).isCompletedWithValue(true);
+    }
+
+    @Test
     void releaseWaitsBehindFewAcquisitionsAndEachKeyCostsOne() {
         Lease lease = hold(a);
         nodes.server(0).onCall(sent::addAll);

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.redlock.Acquisition;
 import dev.holdfast.redlock.Contender;
+import dev.holdfast.redlock.Lease;
 import dev.holdfast.redlock.Lock;
 import dev.holdfast.redlock.internal.acquire.InternalContender;
 import dev.holdfast.redlock.internal.protocol.Request;
@@ -182,6 +183,27 @@ class VanishedHolderTest {
         nodes.advance(Duration.ofSeconds(1).plus(ROUND_TRIPS));
 
         assertAcquired(asked);
+    }
+
+    @Test
+    void lockDelayFollowsOnceAfterAnApplicationVanishedAndNotAfterAnOrderlyRelease() {
+        Duration delay = Duration.ofSeconds(5);
+        Lock delayed = new Lock(LOCK.name(), LEASE, delay, Optional.empty(), true);
+        CompletableFuture<Acquisition> first = acquireAsync(nodes.client("a", LONGEST), delayed, Duration.ZERO);
+        nodes.advance(ROUND_TRIPS);
+        CompletableFuture<Acquisition> second = acquireAsync(nodes.client("b", LONGEST), delayed, Contender.FOREVER);
+        nodes.advance(ROUND_TRIPS);
+
+        ((Acquisition.Acquired) first.join()).lease().release("", Lease.Departure.VANISHED);
+        nodes.advance(delay);
+        assertThat(second).isNotDone();
+        nodes.advance(ROUND_TRIPS);
+        assertAcquired(second);
+
+        ((Acquisition.Acquired) second.join()).lease().release();
+        CompletableFuture<Acquisition> third = acquireAsync(nodes.client("c", LONGEST), delayed, Contender.FOREVER);
+        nodes.advance(ROUND_TRIPS);
+        assertAcquired(third);
     }
 
     /** {@link Acquisition.Cancelled} would mean that this process ends. */

@@ -284,6 +284,14 @@ class ActiveTermTest {
     }
 
     @Test
+    void closedElectionStopsLeadingBeforeTheNodesRespond() {
+        leader.closeAsync();
+        nodes.advance(ZERO);
+
+        assertThat(leader.leadership()).isInstanceOf(Leadership.Stopping.class);
+    }
+
+    @Test
     void termWithoutAWorkerEndsWithoutLockDelay() {
         Duration validFor = term.promise();
         leader.handOver(term.fencingToken(), "pod-b");

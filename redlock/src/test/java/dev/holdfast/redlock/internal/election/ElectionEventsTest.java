@@ -54,17 +54,22 @@ class ElectionEventsTest {
 
     @Test
     void stoppingElectionDoesNotLeadDuringTheRelease() throws Exception {
+        List<Leadership> atLoss = new CopyOnWriteArrayList<>();
         try (RedisCluster cluster = new RedisCluster(3, LEASE);
                 Election election = election(cluster)) {
+            // Observers receive the loss before the release is sent.
+            election.observe(event -> {
+                if (event instanceof ElectionEvent.Lost lost && lost.reason() != Reason.LOST) {
+                    atLoss.add(election.leadership());
+                }
+            });
             election.start();
             await().atMost(PATIENCE).until(() -> election.leadership() instanceof Leadership.Leading);
-            // The release waits two seconds for silent nodes.
-            for (int slot = 0; slot < 3; slot++) {
-                cluster.server(slot).freeze();
-            }
+
             Thread closing = Thread.ofVirtual().start(election::close);
-            await().atMost(Duration.ofSeconds(1)).until(() -> election.leadership() instanceof Leadership.Stopping);
-            assertThat(closing.isAlive()).isTrue();
+
+            await().atMost(PATIENCE).until(() -> !atLoss.isEmpty());
+            assertThat(atLoss).containsExactly(new Leadership.Stopping());
             closing.join();
         }
     }

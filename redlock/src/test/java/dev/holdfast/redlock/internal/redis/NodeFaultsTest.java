@@ -6,22 +6,30 @@ import static dev.holdfast.redlock.internal.redis.RedlockOnRedisTest.get;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.redlock.Acquisition;
+import dev.holdfast.redlock.Environment;
 import dev.holdfast.redlock.Lease;
 import dev.holdfast.redlock.Lock;
 import dev.holdfast.redlock.NodeStatus;
 import dev.holdfast.redlock.NodeStatus.State;
 import dev.holdfast.redlock.Redlock;
+import dev.holdfast.redlock.RedlockObserver;
 import dev.holdfast.redlock.SystemEnvironment;
+import dev.holdfast.redlock.Tick;
+import dev.holdfast.redlock.internal.InternalRedlock;
 import dev.holdfast.redlock.internal.protocol.Reply;
 import dev.holdfast.redlock.internal.protocol.Request;
 import dev.holdfast.redlock.redis.NodeSet;
 import dev.holdfast.redlock.redis.NodeSetAdmin;
+import java.lang.reflect.Proxy;
 import java.time.Duration;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicReference;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -62,16 +70,12 @@ class NodeFaultsTest {
         }
     }
 
-    private long pairs(int count) throws Exception {
-        long slowest = 0;
+    private void pairs(int count) throws Exception {
         for (int i = 0; i < count; i++) {
-            long before = System.nanoTime();
             acquired(acquireAsync(client, Lock.key("k" + i, LEASE), Duration.ZERO))
                     .release()
                     .get(5, TimeUnit.SECONDS);
-            slowest = Math.max(slowest, System.nanoTime() - before);
         }
-        return slowest;
     }
 
     /** Its answer arrives later, and must not be matched to another request. */
@@ -106,20 +110,41 @@ class NodeFaultsTest {
         }
     }
 
+    /** While the connections' clock is stopped, no request times out. So a wait for the hung node would never end. */
     @Test
     void hungNodeDoesNotSlowTheQuorum() throws Exception {
-        pairs(100);
-        long quickest = Long.MAX_VALUE;
-        for (int i = 0; i < 3; i++) {
+        Environment system = new SystemEnvironment();
+        AtomicReference<@Nullable Tick> stoppedAt = new AtomicReference<>();
+        Environment stoppable = (Environment) Proxy.newProxyInstance(
+                Environment.class.getClassLoader(), new Class<?>[] {Environment.class}, (_, method, arguments) -> {
+                    Tick stopped = stoppedAt.get();
+                    return stopped != null && method.getName().equals("now")
+                            ? stopped
+                            : method.invoke(system, arguments);
+                });
+        try (Redlock redlock = new InternalRedlock(
+                RedisEngines.connect(cluster.set(), Optional.empty(), stoppable),
+                "b",
+                LEASE,
+                system,
+                RedlockObserver.NONE)) {
+            client = redlock.start();
+            for (int slot = 0; slot < 3; slot++) {
+                awaitState(slot, State.VOTING);
+            }
+            stoppedAt.set(system.now());
             cluster.server(2).freeze();
-            quickest = Math.min(quickest, pairs(200));
+
+            pairs(200);
+
+            assertThat(client.nodeStatus().get(2).state())
+                    .as("no request has timed out")
+                    .isEqualTo(State.VOTING);
+            stoppedAt.set(null);
             awaitState(2, State.UNREACHABLE);
             cluster.server(2).thaw();
             awaitState(2, State.VOTING);
         }
-        // If a pair had waited for the hung node, it would have taken two timeouts. One of three tries may be slow for
-        // another reason.
-        assertThat(Duration.ofNanos(quickest)).isLessThan(Duration.ofMillis(LEASE.toMillis() / 10));
     }
 
     @Test

@@ -11,6 +11,7 @@ import dev.holdfast.redlock.Lease;
 import dev.holdfast.redlock.Lease.Departure;
 import dev.holdfast.redlock.LeaseEvent;
 import dev.holdfast.redlock.Lock;
+import dev.holdfast.redlock.Redlock;
 import dev.holdfast.redlock.RedlockObserver;
 import dev.holdfast.redlock.SystemEnvironment;
 import dev.holdfast.redlock.Tick;
@@ -45,6 +46,10 @@ import org.junit.jupiter.api.Timeout;
 class WaitingTest {
 
     private static final Duration LEASE = Duration.ofSeconds(2);
+
+    /** Far longer than a test waits, so a lock that is acquired has not waited for this time. */
+    private static final Duration LONG = Duration.ofMinutes(5);
+
     private static final int WAITERS = 100;
 
     private RedisCluster cluster;
@@ -132,33 +137,35 @@ class WaitingTest {
         Lease afterVanishing = acquired(acquireAsync(b, lock, Duration.ofSeconds(20)));
         Duration waited = Duration.ofNanos(System.nanoTime() - before);
         afterVanishing.release().get(5, TimeUnit.SECONDS);
-        long again = System.nanoTime();
-        acquired(acquireAsync(cluster.client("c"), lock, Duration.ofSeconds(20)));
-        Duration waitedAfterRelease = Duration.ofNanos(System.nanoTime() - again);
 
         assertThat(waited).isGreaterThan(LEASE.plus(delay));
-        assertThat(waitedAfterRelease).isLessThan(delay);
+        assertAcquiredWithoutLockDelay(cluster.client("c"), afterVanishing);
+    }
+
+    private static void assertAcquiredWithoutLockDelay(Redlock client, Lease released) throws Exception {
+        Lock lock = new Lock("payments", LEASE, LONG, Optional.empty(), true);
+        Lease next = acquired(acquireAsync(client, lock, Duration.ofSeconds(20)));
+        assertThat(next.fencingToken()).isGreaterThan(released.fencingToken());
     }
 
     /** The sidecar runs and releases the lock, but its application may still be working. */
     @Test
     void lockDelayFollowsOnceAfterAnApplicationVanished() throws Exception {
         Duration delay = Duration.ofMillis(1500);
-        Lock lock = new Lock("payments", LEASE, delay, Optional.empty(), true);
-        Lease vanished = acquired(acquireAsync(cluster.client("a"), lock, Duration.ofSeconds(5)));
-        CompletableFuture<Acquisition> waiting = acquireAsync(cluster.client("b"), lock, Duration.ofSeconds(20));
+        Lock lock = new Lock("payments", LONG, delay, Optional.empty(), true);
+        try (RedisCluster calm = new RedisCluster(3, LONG)) {
+            Lease vanished = acquired(acquireAsync(calm.client("a"), lock, Duration.ofSeconds(5)));
+            CompletableFuture<Acquisition> waiting = acquireAsync(calm.client("b"), lock, Duration.ofSeconds(20));
 
-        long released = System.nanoTime();
-        vanished.release("", Departure.VANISHED);
-        Lease next = acquired(waiting);
-        Duration waited = Duration.ofNanos(System.nanoTime() - released);
-        next.release();
-        long again = System.nanoTime();
-        acquired(acquireAsync(cluster.client("c"), lock, Duration.ofSeconds(20)));
-        Duration waitedAfterRelease = Duration.ofNanos(System.nanoTime() - again);
+            long released = System.nanoTime();
+            vanished.release("", Departure.VANISHED);
+            Lease next = acquired(waiting);
+            Duration waited = Duration.ofNanos(System.nanoTime() - released);
+            next.release();
 
-        assertThat(waited).isBetween(delay, delay.multipliedBy(2));
-        assertThat(waitedAfterRelease).isLessThan(delay);
+            assertThat(waited).isGreaterThanOrEqualTo(delay);
+            assertAcquiredWithoutLockDelay(calm.client("c"), next);
+        }
     }
 
     @Test
