@@ -170,26 +170,18 @@ class PodConditionFaultsTest {
     @Test
     void conditionFollowsTheLossAndTheReturnOfAQuorum() throws Exception {
         long token = awaitHeld();
-        Duration bound = Duration.ofSeconds(1);
-        List<Duration> delays = new ArrayList<>();
-        while (needsAnotherTry(delays, bound)) {
-            awaitCondition(held(token));
-            cluster.server(0).kill();
-            cluster.server(1).kill();
-            sidecar.await(PATIENCE, state -> !state.getBoolean("held"));
-            delays.add(elapsed(() -> await().atMost(PATIENCE)
-                    .pollInterval(Duration.ofMillis(5))
-                    .until(() -> pod.condition("payments").startsWith("False/"))));
-            awaitCondition(
-                    "False/NoQuorum/format 8, no quorum: 1 of 3 Redis nodes vote, 2 needed (connection refused)");
-            cluster.server(0).start();
-            cluster.server(1).start();
-            long next = awaitHeld();
-            assertThat(next).isGreaterThan(token);
-            token = next;
-        }
         awaitCondition(held(token));
-        assertThat(Collections.min(delays)).isLessThan(bound);
+
+        cluster.server(0).kill();
+        cluster.server(1).kill();
+        sidecar.await(PATIENCE, state -> !state.getBoolean("held"));
+        awaitCondition("False/NoQuorum/format 8, no quorum: 1 of 3 Redis nodes vote, 2 needed (connection refused)");
+
+        cluster.server(0).start();
+        cluster.server(1).start();
+        long next = awaitHeld();
+        assertThat(next).isGreaterThan(token);
+        awaitCondition(held(next));
     }
 
     @Test

@@ -73,20 +73,22 @@ class HoldStreamTest extends TwoPods {
     @Test
     void keyOfAKilledApplicationGoesToTheNextWaiter() throws Exception {
         assumeTrue(Executables.has("curl"), "needs curl");
+        ApiFixture lasting = ApiFixture.withLongLease();
         try (Program application = Program.start(
-                "curl", "-sN", ApiFixture.uri(pods.portOfA, hold("killed")).toString())) {
+                "curl", "-sN", ApiFixture.uri(lasting.portOfA, hold("killed")).toString())) {
             application.awaitLine("event: acquired");
-            CompletableFuture<HttpResponse<String>> waiter = waiterInB("killed");
+            long token = lasting.held().orElseThrow().fencingToken();
+            CompletableFuture<HttpResponse<String>> waiter =
+                    lasting.postAsync(lasting.portOfB, "/v1/locks/orders/keys/killed/acquire", "{\"wait\":\"30s\"}");
             await().during(Duration.ofMillis(500)).until(() -> !waiter.isDone());
-            long killed = System.nanoTime();
-            application.kill();
-            HttpResponse<String> response = waiter.get(20, TimeUnit.SECONDS);
-            Duration took = Duration.ofNanos(System.nanoTime() - killed);
 
+            application.kill();
+
+            HttpResponse<String> response = waiter.get(20, TimeUnit.SECONDS);
             assertThat(response.statusCode()).isEqualTo(201);
-            // This is less than a lease, so the key was released and did not expire.
-            assertThat(took).isLessThan(ApiFixture.LEASE);
-            taken(waiter);
+            assertThat(new JsonObject(response.body()).getLong("fencingToken")).isGreaterThan(token);
+        } finally {
+            lasting.close();
         }
     }
 

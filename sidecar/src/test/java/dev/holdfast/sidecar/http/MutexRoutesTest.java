@@ -172,13 +172,28 @@ class MutexRoutesTest extends TwoPods {
 
     @Test
     void waitForAVanishedHolderEndsWhenTheHolderRenews() throws Exception {
-        pods.acquireKey(pods.portOfA, "alive", "{\"autoRenew\":true}");
-        long asked = System.nanoTime();
+        ApiFixture lasting = ApiFixture.withLongLease();
+        try {
+            lasting.makePodALeader(); // Then both pods are connected.
+            JsonObject held = lasting.acquireKey(lasting.portOfA, "alive", "");
+            CompletableFuture<HttpResponse<String>> waiter =
+                    lasting.postAsync(lasting.portOfB, acquire("alive"), "{\"waitFor\":\"vanished\"}");
+            await().during(Duration.ofMillis(300)).until(() -> !waiter.isDone());
 
-        assertProblem(acquireInB("alive", "{\"waitFor\":\"vanished\"}"), 409, "held in pod pod-a");
+            // A renewal counts only if the waiter has read the lease before it.
+            await().atMost(Duration.ofSeconds(20)).until(() -> {
+                lasting.post(lasting.portOfA, lease(held) + "/renew", "");
+                return waiter.isDone();
+            });
 
-        // The holder has renewed. Otherwise the wait would have taken a whole lease.
-        assertThat(System.nanoTime() - asked).isLessThan(ApiFixture.LEASE.toNanos());
+            assertProblem(waiter.join(), 409, "held in pod pod-a");
+        } finally {
+            lasting.close();
+        }
+    }
+
+    @Test
+    void invalidWaitForIsRefused() throws Exception {
         assertProblem(acquireInB("alive", "{\"waitFor\":\"me\"}"), 400, "allowed: vanished");
         assertProblem(acquireInB("alive", "{\"waitFor\":\"vanished\",\"wait\":\"5s\"}"), 400, "either wait or waitFor");
     }

@@ -236,6 +236,27 @@ class PodConditionsTest {
         assertThat(pod.last().message()).startsWith("asking, format 8, holds");
     }
 
+    /** The clock of the conditions stands still, so the patch has waited for no timer. */
+    @Test
+    void lossOfTheLeaseIsPatchedAtOnce() {
+        VirtualNodes nodes = new VirtualNodes(1);
+        InternalElection election = electionOn(nodes);
+        conditions.maintainCondition(election, Set::of);
+        election.start();
+        nodes.advance(Duration.ofSeconds(1));
+        conditions.start();
+        assertThat(pod.last().held()).isTrue();
+        pod.answer(PATCHED);
+
+        nodes.restart(0, Duration.ofMinutes(1));
+        nodes.restart(1, Duration.ofMinutes(1));
+        for (int i = 0; i < 10_000 && election.term().isPresent(); i++) {
+            nodes.advance(Duration.ofMillis(1));
+        }
+
+        assertThat(pod.last().held()).isFalse();
+    }
+
     private static InternalElection electionOn(VirtualNodes nodes) {
         VirtualProcess process = new VirtualProcess(nodes);
         Lock lock = Lock.named("payments", Duration.ofSeconds(10));

@@ -61,6 +61,10 @@ class LeaseMetricsTest {
         return value("holdfast_lock_leases_ended_total", "lock", "payments", "reason", reason);
     }
 
+    private static double secondsSince(long nanoTime) {
+        return (System.nanoTime() - nanoTime) / 1e9;
+    }
+
     private static Lease acquired(CompletableFuture<Acquisition> acquisition) throws Exception {
         return ((Acquisition.Acquired) acquisition.get(PATIENCE.toSeconds(), TimeUnit.SECONDS)).lease();
     }
@@ -74,6 +78,7 @@ class LeaseMetricsTest {
 
     @Test
     void releaseCountsAsAHoldAndAsAHandover() throws Exception {
+        long began = System.nanoTime();
         Lease first = acquired(acquireAsync(redlock, LOCK, Duration.ZERO));
         CompletableFuture<Acquisition> second = waiter(LOCK);
         first.release();
@@ -86,9 +91,8 @@ class LeaseMetricsTest {
         assertThat(value("holdfast_lock_wait_duration_seconds_sum"))
                 .isGreaterThan(value("holdfast_lock_handover_duration_seconds_sum"));
         assertThat(value("holdfast_lock_handover_duration_seconds_count")).isOne();
-        assertThat(value("holdfast_lock_handover_duration_seconds_sum")).isLessThan(1);
         assertThat(ended("released")).isOne();
-        assertThat(value("holdfast_lock_hold_duration_seconds_sum")).isBetween(0.001, 20.0);
+        assertThat(value("holdfast_lock_hold_duration_seconds_sum")).isBetween(0.001, secondsSince(began));
         await().until(() -> value("holdfast_lock_waiters", "lock", "payments") == 0);
     }
 
@@ -148,11 +152,12 @@ class LeaseMetricsTest {
     @Test
     void leaseBeyondMaxHoldIsCounted() throws Exception {
         Lock bounded = new Lock("payments", LEASE, Duration.ZERO, Optional.of(Duration.ofMillis(500)), true);
+        long began = System.nanoTime();
         acquired(acquireAsync(redlock, bounded, Duration.ZERO)).ended().get(10, TimeUnit.SECONDS);
 
         await().until(() -> value("holdfast_lock_hold_duration_seconds_count") == 1);
         assertThat(ended("max-hold")).isOne();
-        assertThat(value("holdfast_lock_hold_duration_seconds_sum")).isBetween(0.5, 2.5);
+        assertThat(value("holdfast_lock_hold_duration_seconds_sum")).isBetween(0.5, secondsSince(began));
     }
 
     @Test

@@ -1,8 +1,10 @@
 package dev.holdfast.sidecar.metrics;
 
+import static dev.holdfast.redlock.internal.AsyncAcquire.acquireAsync;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import dev.holdfast.redlock.Acquisition;
 import dev.holdfast.redlock.Lock;
 import dev.holdfast.redlock.SystemEnvironment;
 import dev.holdfast.redlock.internal.InternalRedlock;
@@ -130,6 +132,42 @@ class SidecarMetricsTest {
 
     private double endedKeys(String reason) {
         return value("holdfast_lock_leases_ended_total", "lock", "orders", "reason", reason);
+    }
+
+    @Test
+    void holdEndsAndHandoverBeginsWithTheRelease() {
+        VirtualNodes nodes = new VirtualNodes(1);
+        InternalRedlock redlock =
+                nodes.client("pod-a", LEASE, new VirtualProcess(nodes), metrics.createObserver("default", 3));
+        Lock lock = Lock.named("payments", LEASE);
+        metrics.add(lock.name());
+        var first = acquireAsync(redlock, lock, Duration.ZERO);
+        nodes.advance(Duration.ofSeconds(1));
+        var second = acquireAsync(redlock, lock, Duration.ofMinutes(1));
+        nodes.advance(Duration.ofSeconds(4));
+
+        ((Acquisition.Acquired) first.join()).lease().release();
+        nodes.advance(Duration.ofSeconds(1));
+
+        assertThat(second).isCompleted();
+        assertThat(value("holdfast_lock_hold_duration_seconds_sum")).isBetween(4.99, 5.01);
+        assertThat(value("holdfast_lock_handover_duration_seconds_sum"))
+                .isPositive()
+                .isLessThan(0.01);
+    }
+
+    @Test
+    void holdBeyondMaxHoldEndsWithItsLastLease() {
+        VirtualNodes nodes = new VirtualNodes(1);
+        InternalRedlock redlock =
+                nodes.client("pod-a", LEASE, new VirtualProcess(nodes), metrics.createObserver("default", 3));
+        Lock lock = new Lock("payments", LEASE, Duration.ZERO, Optional.of(Duration.ofMillis(500)), true);
+        metrics.add(lock.name());
+
+        acquireAsync(redlock, lock, Duration.ZERO);
+        nodes.advance(Duration.ofMinutes(1));
+
+        assertThat(value("holdfast_lock_hold_duration_seconds_sum")).isBetween(0.5, 2.5);
     }
 
     /** Uses virtual time, because a stalled test would let the lease expire before any renewal could be missed. */

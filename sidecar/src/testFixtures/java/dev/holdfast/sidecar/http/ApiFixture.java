@@ -38,6 +38,9 @@ public final class ApiFixture {
 
     public static final Duration LEASE = Duration.ofSeconds(2);
 
+    /** A lease that outlasts every test, so that no result can be due to its expiry. */
+    private static final Duration LONG_LEASE = Duration.ofMinutes(5);
+
     /** The maxHold of the lock {@code bounded}. */
     static final Duration MAX_HOLD = Duration.ofSeconds(3);
 
@@ -66,6 +69,11 @@ public final class ApiFixture {
 
     public ApiFixture() throws Exception {
         this(MAX_WAITING_CALLS, MAX_KEYS, LEASE);
+    }
+
+    /** Starts both pods with {@link #LONG_LEASE} for the lock {@code orders}. */
+    static ApiFixture withLongLease() throws Exception {
+        return new ApiFixture(MAX_WAITING_CALLS, MAX_KEYS, LONG_LEASE);
     }
 
     /**

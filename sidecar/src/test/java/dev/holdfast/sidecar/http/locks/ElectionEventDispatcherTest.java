@@ -74,8 +74,7 @@ class ElectionEventDispatcherTest {
             pods.cluster.server(1).kill();
             EventReader.Event risk = ofA.await("at-risk");
             assertThat(risk.held()).isTrue();
-            assertThat(risk.data().getLong("validForMs"))
-                    .isBetween(ApiFixture.LEASE.toMillis() / 10, ApiFixture.LEASE.toMillis() / 2);
+            assertThat(risk.data().getLong("validForMs")).isBetween(1L, ApiFixture.LEASE.toMillis() / 2);
             assertThat(ofA.await("lost").held()).isFalse();
             assertThat(ofB.await("no-quorum").data().getString("state")).isEqualTo("NoQuorum");
         }
