@@ -101,6 +101,7 @@ class ControllerE2eTest extends NamespacePerExample {
     private void outlastOutage(NodeShell shell) throws InterruptedException {
         Map<String, Step> before = nextSteps();
         shell.freezeApiServer(OUTAGE);
+        Instant frozen = Instant.now();
         Thread.sleep(OUTAGE);
         nextStep(LEASE);
 
@@ -110,7 +111,12 @@ class ControllerE2eTest extends NamespacePerExample {
             if (name.equals(LEASE)) {
                 assertThat(gap).isGreaterThan(OUTAGE.dividedBy(2));
             } else {
-                assertThat(gap).as(name).isLessThan(Duration.ofSeconds(5));
+                assertThat(steps(name))
+                        .as("work of %s late in the outage", name)
+                        .map(Step::at)
+                        .anyMatch(at -> at.isAfter(frozen.plus(OUTAGE.dividedBy(2)))
+                                && at.isBefore(
+                                        frozen.plus(OUTAGE.multipliedBy(3).dividedBy(4))));
                 assertThat(nextStep(name).token()).isEqualTo(last.token());
             }
         });

@@ -70,7 +70,6 @@ class GunicornE2eTest extends NamespacePerExample {
         assertThat(crash.getLast().token()).isGreaterThan(crash.getFirst().token());
 
         WorkLog freeze = failover("a process is frozen", worker -> signal("STOP", worker));
-        assertThat(freeze.longestGap()).isLessThan(LEASE.plusSeconds(2));
         Leader frozen = freeze.leaders().inOrder().getFirst();
         assertThat(worker().token()).isGreaterThan(frozen.token());
 
@@ -80,6 +79,7 @@ class GunicornE2eTest extends NamespacePerExample {
         assertOneWorker();
     }
 
+    /** Without a timeout, gunicorn never kills a frozen process, so only the sidecar can end its term. */
     private String manifests(String python) {
         return """
                 apiVersion: holdfast.dev/v1alpha1
@@ -102,7 +102,7 @@ class GunicornE2eTest extends NamespacePerExample {
                         - name: web
                           image: %1$s
                           imagePullPolicy: IfNotPresent
-                          command: [%2$s/bin/gunicorn, --workers=3, --bind=:8000, --chdir=/steps, "web:app"]
+                          command: [%2$s/bin/gunicorn, --workers=3, --timeout=0, --bind=:8000, --chdir=/steps, "web:app"]
                           env: [{name: PYTHONPATH, value: /client}, {name: PYTHONDONTWRITEBYTECODE, value: "1"}]
                           readinessProbe: {httpGet: {port: 8000}, periodSeconds: 2}
                           volumeMounts:

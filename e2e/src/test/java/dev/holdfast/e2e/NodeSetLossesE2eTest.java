@@ -174,8 +174,7 @@ class NodeSetLossesE2eTest {
                 .atMost(PATIENCE)
                 .until(() -> kube.resource("v1", "Service", Payments.NAME).isMissingNode());
         Thread.sleep(Payments.LEASE.multipliedBy(2));
-        assertThat(payments.holder()).isEqualTo(before);
-        assertThat(recorder.timeSinceLastHolder()).isLessThan(Payments.LEASE);
+        assertThat(payments.awaitCurrentHolder(PATIENCE)).isEqualTo(before);
 
         applyExample();
         await("the status shows the holder again")

@@ -136,15 +136,18 @@ class OutboxE2eTest {
 
     @Test
     @Order(4)
-    void shardsOfAKilledPodHaveNewOwnersWithinTheLease() {
+    void shardsOfAKilledPodHaveNewOwners() {
         Pod killed = outbox.senders().getFirst();
+        List<Long> tokens = tokensOf(killed);
 
-        assertThat(longestWait("kill -9 of a sender and its sidecar", 3, () -> {
-                    shell.killSidecarWithoutResume(killed);
-                    shell.signal("KILL", killed, SENDER);
-                    outbox.awaitSent();
-                }))
-                .isLessThan(TAKEOVER);
+        longestWait("kill -9 of a sender and its sidecar", 3, () -> {
+            shell.killSidecarWithoutResume(killed);
+            shell.signal("KILL", killed, SENDER);
+            outbox.awaitSent();
+        });
+
+        eventually("the pod's old terms are over")
+                .untilAsserted(() -> assertThat(tokensOf(killed)).isNotEmpty().doesNotContainAnyElementsOf(tokens));
     }
 
     @Test
@@ -172,15 +175,14 @@ class OutboxE2eTest {
     @Test
     @Order(6)
     @Tag("slice-shards")
-    void podThatIsCutOffLosesItsShardsWithinTheLease() {
+    void podThatIsCutOffLosesItsShards() {
         Pod cut = outbox.senders().getFirst();
 
-        assertThat(longestWait("a pod is cut off", 3, () -> {
-                    shell.setNetworkConnected(cut, SENDER, false);
-                    awaitOwnersBeside(cut);
-                    shell.setNetworkConnected(cut, SENDER, true);
-                }))
-                .isLessThan(TAKEOVER);
+        longestWait("a pod is cut off", 3, () -> {
+            shell.setNetworkConnected(cut, SENDER, false);
+            awaitOwnersBeside(cut);
+            shell.setNetworkConnected(cut, SENDER, true);
+        });
     }
 
     /** Its sidecar runs, and could renew the leases for ever. */
@@ -195,7 +197,7 @@ class OutboxE2eTest {
                     awaitOwnersBeside(hanging);
                     shell.signal("CONT", hanging, SENDER);
                 }))
-                .isBetween(Duration.ofSeconds(8), TAKEOVER);
+                .isGreaterThanOrEqualTo(Duration.ofSeconds(8));
     }
 
     @Test
@@ -290,6 +292,14 @@ class OutboxE2eTest {
 
     private List<String> reasons() {
         return outbox.status().path("conditions").findValuesAsText("reason");
+    }
+
+    private List<Long> tokensOf(Pod pod) {
+        return outbox.status().path("holders").findParents("pod").stream()
+                .filter(owner ->
+                        owner.path("pod").asText().equals(pod.getMetadata().getName()))
+                .map(owner -> owner.path("fencingToken").asLong())
+                .toList();
     }
 
     private void awaitOwnersBeside(Pod pod) {

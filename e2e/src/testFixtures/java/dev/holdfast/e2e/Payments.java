@@ -42,6 +42,13 @@ record Payments(Kube kube, HolderRecorder recorder, Kube nodeSetNamespace, Strin
         return requireNonNull(recorder.latest(), "no pod has held the lock yet");
     }
 
+    /** Waits until a pod next says that it leads, and returns the holder then. */
+    Observation awaitCurrentHolder(Duration atMost) {
+        long asked = System.nanoTime();
+        await("a pod says that it leads").atMost(atMost).until(() -> recorder.lastHeldNanos() - asked > 0);
+        return holder();
+    }
+
     Pod holderPod() {
         return requireNonNull(kube.client()
                 .pods()
