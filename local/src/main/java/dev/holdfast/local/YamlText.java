@@ -1,17 +1,17 @@
 package dev.holdfast.local;
 
 import dev.holdfast.local.LauncherException.UsageException;
+import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.io.InputStream;
-import java.nio.ByteBuffer;
-import java.nio.CharBuffer;
-import java.nio.charset.StandardCharsets;
+import java.nio.charset.CharacterCodingException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.regex.Pattern;
+import org.yaml.snakeyaml.reader.UnicodeReader;
 
 /**
  * The decoded text of a YAML or JSON file, normalized so that the YAML parser accepts what common editors and shells
@@ -59,34 +59,20 @@ record YamlText(String fileName, String text) {
 
     private static YamlText of(String fileName, InputStream input, YamlLimits limits)
             throws IOException, UsageException {
-        // Remove byte order marks on any line, because the input may be several concatenated files.
-        var text = decode(fileName, limits.read(fileName, input)).replaceAll("(?m)^\uFEFF", "");
-        if (text.matches("(?s)\\s*\\{\\s*\".*")) {
-            // Unlike YAML, JSON may be indented with tabs, and jq writes several objects without "---" between them.
-            text = text.replace('\t', ' ').replaceAll("(\\}\\s*\n)\\{", "$1--- {");
-            // Unescape slashes, which JSON may escape but the YAML parser rejects. An escaped backslash before a slash
-            // is kept.
-            text = text.replaceAll("(\\\\\\\\)|\\\\(/)", "$1$2");
+        try (var reader = new UnicodeReader(new ByteArrayInputStream(limits.read(fileName, input)))) {
+            // Remove byte order marks on any line, because the input may be several concatenated files.
+            var text = reader.readAllAsString().replaceAll("(?m)^\uFEFF", "");
+            if (text.matches("(?s)\\s*\\{\\s*\".*")) {
+                // Unlike YAML, JSON allows tabs between any tokens, and jq writes no "---" between objects.
+                text = text.replace('\t', ' ').replaceAll("(\\}\\s*\n)\\{", "$1--- {");
+                // Unescape slashes, which JSON may escape but the YAML parser rejects. An escaped backslash before a
+                // slash is kept.
+                text = text.replaceAll("(\\\\\\\\)|\\\\(/)", "$1$2");
+            }
+            return new YamlText(fileName, text);
+        } catch (CharacterCodingException _) {
+            throw new UsageException(fileName + ": a character is not UTF-8; save the file as UTF-8");
         }
-        return new YamlText(fileName, text);
-    }
-
-    /**
-     * Decodes the bytes as UTF-8, or as UTF-16 if they start with its byte order mark, as output saved by Windows
-     * PowerShell does.
-     */
-    private static String decode(String fileName, byte[] bytes) throws UsageException {
-        var input = ByteBuffer.wrap(bytes);
-        int mark = bytes.length < 2 ? 0 : input.getChar(0);
-        var charset = mark == 0xFEFF || mark == 0xFFFE ? StandardCharsets.UTF_16 : StandardCharsets.UTF_8;
-        var output = CharBuffer.allocate(bytes.length);
-        boolean isMalformed = charset.newDecoder().decode(input, output, true).isError();
-        var text = output.flip().toString();
-        if (isMalformed) {
-            throw new UsageException(fileName + ":" + (text + "?").lines().count() + ": a character is not " + charset
-                    + "; save the file as UTF-8");
-        }
-        return text;
     }
 
     /**

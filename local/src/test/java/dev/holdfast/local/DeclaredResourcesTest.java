@@ -340,6 +340,7 @@ class DeclaredResourcesTest {
         for (var text : List.of(
                 json,
                 json.replace("  ", "\t"),
+                json.replace("  ", "\t "),
                 json.replace("/", "\\/"),
                 tree.at("/items/0") + "\r\n" + tree.at("/items/1") + "\r\n",
                 EXPORT.replace("kind: List", "kind: DistributedLockList"),
@@ -367,7 +368,7 @@ class DeclaredResourcesTest {
         assertThatThrownBy(() -> read(LOCK.replace("payments", "payments\u200b")))
                 .hasMessageContaining("Line 4 contains the invisible character U+200B");
         assertThatThrownBy(() -> read((LOCK + "# Käfer\n").getBytes(StandardCharsets.ISO_8859_1)))
-                .hasMessage("f.yaml:5: a character is not UTF-8; save the file as UTF-8");
+                .hasMessage("f.yaml: a character is not UTF-8; save the file as UTF-8");
     }
 
     @Test
