@@ -36,6 +36,10 @@ record JsonMap(Map<?, ?> fields) {
         }
     }
 
+    Optional<Duration> optionalDuration(String name) {
+        return has(name) ? Optional.of(requiredDuration(name)) : Optional.empty();
+    }
+
     int intOrDefault(String name, int defaultValue) {
         return optionalValue(name, Number.class, "a number")
                 .map(Number::intValue)

@@ -71,74 +71,30 @@ public record LockFile(
 
     /** Returns a copy with {@code suspend} set. */
     public LockFile suspended() {
-        return new LockFile(
-                lock,
-                namespace,
-                mode,
-                holders,
-                leaseDuration,
-                lockDelay,
-                maxHold,
-                appHealth,
-                nodeSet,
-                true,
-                shards,
-                prefer,
-                nextShards,
-                leaseLimit,
-                idleUntil,
-                handOverTimeout);
-    }
-
-    /** Returns a copy with this shard count, and no pending change of it. */
-    public LockFile withShards(int number) {
-        return withShards(number, 0);
+        return copy(true, shards, nextShards, leaseLimit, idleUntil);
     }
 
     /** Returns a copy with this shard count and this {@link #nextShards}. */
     public LockFile withShards(int number, int next) {
-        return new LockFile(
-                lock,
-                namespace,
-                mode,
-                holders,
-                leaseDuration,
-                lockDelay,
-                maxHold,
-                appHealth,
-                nodeSet,
-                suspend,
-                number,
-                prefer,
-                next,
-                leaseLimit,
-                idleUntil,
-                handOverTimeout);
+        return copy(suspend, number, next, leaseLimit, idleUntil);
     }
 
     /** Returns a copy with this {@link #leaseLimit}. */
     public LockFile withLeaseLimit(Optional<LeaseLimit> limit) {
-        return new LockFile(
-                lock,
-                namespace,
-                mode,
-                holders,
-                leaseDuration,
-                lockDelay,
-                maxHold,
-                appHealth,
-                nodeSet,
-                suspend,
-                shards,
-                prefer,
-                nextShards,
-                limit,
-                idleUntil,
-                handOverTimeout);
+        return copy(suspend, shards, nextShards, limit, idleUntil);
     }
 
     /** Returns a copy with this {@link #idleUntil}. */
     public LockFile withIdleUntil(Optional<IdleUntil> until) {
+        return copy(suspend, shards, nextShards, leaseLimit, until);
+    }
+
+    private LockFile copy(
+            boolean suspend,
+            int shards,
+            int nextShards,
+            Optional<LeaseLimit> leaseLimit,
+            Optional<IdleUntil> idleUntil) {
         return new LockFile(
                 lock,
                 namespace,
@@ -154,7 +110,7 @@ public record LockFile(
                 prefer,
                 nextShards,
                 leaseLimit,
-                until,
+                idleUntil,
                 handOverTimeout);
     }
 
@@ -249,8 +205,8 @@ public record LockFile(
                 mode(json.requiredString("mode")),
                 json.intOrDefault("holders", 1),
                 json.requiredDuration("leaseDuration"),
-                json.has("lockDelay") ? json.requiredDuration("lockDelay") : Duration.ZERO,
-                json.has("maxHold") ? Optional.of(json.requiredDuration("maxHold")) : Optional.empty(),
+                json.optionalDuration("lockDelay").orElse(Duration.ZERO),
+                json.optionalDuration("maxHold"),
                 json.optionalObject("appHealth").map(AppHealth::ofJson),
                 json.optionalObject("nodeSet")
                         .map(Nodes::ofJson)
@@ -259,12 +215,10 @@ public record LockFile(
                 json.intOrDefault("shards", 0),
                 json.labelSets("prefer"),
                 json.intOrDefault("nextShards", 0),
-                json.has("maxLeaseDuration")
-                        ? Optional.of(
-                                new LeaseLimit(json.requiredDuration("maxLeaseDuration"), requiresLeaseLimit(fields)))
-                        : Optional.empty(),
+                json.optionalDuration("maxLeaseDuration")
+                        .map(longest -> new LeaseLimit(longest, requiresLeaseLimit(fields))),
                 json.optionalString("idleUntil").flatMap(IdleUntil::parse),
-                json.has("handOverTimeout") ? Optional.of(json.requiredDuration("handOverTimeout")) : Optional.empty());
+                json.optionalDuration("handOverTimeout"));
         if (file.mode == LockMode.Shards && (file.shards < 2 || file.shards > MAX_SHARDS)) {
             throw new IllegalArgumentException("shards is " + file.shards + "; set 2 to " + MAX_SHARDS);
         }
@@ -377,7 +331,7 @@ public record LockFile(
                     json.intOrDefault("port", 0),
                     json.requiredDuration("period"),
                     json.intOrDefault("failureThreshold", 0),
-                    json.has("startupTimeout") ? json.requiredDuration("startupTimeout") : DEFAULT_STARTUP_TIMEOUT);
+                    json.optionalDuration("startupTimeout").orElse(DEFAULT_STARTUP_TIMEOUT));
             if (!read.path.startsWith("/")) {
                 throw new IllegalArgumentException("appHealth.path is \"" + read.path + "\"; begin it with /");
             }
@@ -436,8 +390,7 @@ public record LockFile(
                 json.put("external", true);
             }
             // A set that several clusters share uses a different JSON key, which tells the sidecar to add its cluster
-            // to
-            // its pod's name. Otherwise it would mistake a pod of the same name in another cluster for itself.
+            // to its pod's name. Otherwise it would mistake a pod of the same name in another cluster for itself.
             json.put(sharing.isPresent() ? "sharedNodes" : "nodes", addresses);
             if (isLeaseLimitRequired) {
                 json.put("nodes", List.of(NEEDS_NEWER_SIDECAR_PLACEHOLDER));

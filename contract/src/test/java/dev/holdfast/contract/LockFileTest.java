@@ -31,7 +31,7 @@ class LockFileTest {
     @Test
     void readsWhatItWrites() throws Exception {
         for (int i = 0; i < 500; i++) {
-            LockFile file = ((LockFile) any(LockFile.class)).withShards(random.nextInt(2, 65));
+            LockFile file = ((LockFile) any(LockFile.class)).withShards(random.nextInt(2, 65), 0);
 
             assertThat(LockFile.ofJson(file.toJson())).isEqualTo(file);
         }
