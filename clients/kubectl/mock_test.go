@@ -71,7 +71,7 @@ clusters: [{name: here, cluster: {server: "`+server.URL+`"}}]`))
 	_, sound := loadExample(t, healthyExample)
 	return f.on("*", forbidden).on("list distributedlocks*", listOf(lock)).on(rereadLock, lock).on("list pods*", listOf(pods...)).
 		on("list events*", listOf()).on("list leases*", operatorLeaseList("11:59:59")).on("create*dry-run", sound[0]).
-		on("list deployments*", operatorDeploymentList(2)).on("list mutating*", webhookList("abc")).on("list redisnodesets*", nodeSetList()).
+		on("list deployments*", operatorDeploymentList(2)).on("list mutating*", webhookList("YWJj")).on("list redisnodesets*", nodeSetList()).
 		on("list nodes /", nodeListWithKubelet("v1.34.3"))
 }
 

@@ -4,6 +4,8 @@ import (
 	"net/http"
 	"slices"
 	"time"
+
+	admissionv1 "k8s.io/api/admissionregistration/v1"
 )
 
 const (
@@ -21,14 +23,6 @@ type Lease struct {
 	Spec     struct {
 		HolderIdentity string
 		RenewTime      time.Time
-	}
-}
-
-// WebhookConfiguration is a MutatingWebhookConfiguration.
-type WebhookConfiguration struct {
-	Webhooks []struct {
-		Name         string
-		ClientConfig struct{ CABundle string }
 	}
 }
 
@@ -89,8 +83,8 @@ func (a API) OperatorLeases() ([]Lease, error) {
 }
 
 // Webhooks lists the MutatingWebhookConfigurations that the Helm chart has installed.
-func (a API) Webhooks() ([]WebhookConfiguration, error) {
-	return list[WebhookConfiguration](a, "apis/admissionregistration.k8s.io/v1", clusterWideScope, "mutatingwebhookconfigurations", listOptions{labels: helmChartLabelSelector})
+func (a API) Webhooks() ([]admissionv1.MutatingWebhookConfiguration, error) {
+	return list[admissionv1.MutatingWebhookConfiguration](a, "apis/admissionregistration.k8s.io/v1", clusterWideScope, "mutatingwebhookconfigurations", listOptions{labels: helmChartLabelSelector})
 }
 
 // WarningEvents lists the Events of type Warning about all objects except pods.

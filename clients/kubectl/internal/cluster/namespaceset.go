@@ -18,15 +18,8 @@ func (s NodeSet) IsOperatorCreatedAndUnedited() bool {
 // PerNamespaceSetTemplate returns the node set that this operator would create for a namespace that has its own Redis
 // nodes.
 func (d Deployment) PerNamespaceSetTemplate() (set NodeSet, isKnown bool) {
-	for _, container := range d.Spec.Template.Spec.Containers {
-		for _, variable := range container.Env {
-			if variable.Name == "HOLDFAST_OWN_NODE_SET" {
-				err := json.Unmarshal([]byte(variable.Value), &set.Spec)
-				return set, err == nil
-			}
-		}
-	}
-	return set, false
+	err := json.Unmarshal([]byte(d.envValue("HOLDFAST_OWN_NODE_SET")), &set.Spec)
+	return set, err == nil
 }
 
 // FieldsDifferingFrom returns the sorted names of the spec fields in which this stored node set differs from wanted.

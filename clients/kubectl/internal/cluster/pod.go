@@ -3,12 +3,14 @@
 package cluster
 
 import (
+	"cmp"
 	"encoding/json"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
 )
 
@@ -42,8 +44,8 @@ type OwnerReference struct {
 	Controller bool
 }
 
-// Pod has the fields of a pod that the plugin reads. Those of type json.RawMessage are only copied, and not
-// interpreted.
+// Pod has the fields of a pod that the plugin reads, because a large list of corev1.Pod takes more time and memory to
+// decode. Those of type json.RawMessage are only copied, and not interpreted.
 type Pod struct {
 	Metadata Metadata
 	Spec     struct {
@@ -54,10 +56,10 @@ type Pod struct {
 		RuntimeClassName                               *string
 	}
 	Status struct {
-		Phase                                    PodPhase
+		Phase                                    corev1.PodPhase
 		Message                                  string
 		Conditions                               []Condition
-		InitContainerStatuses, ContainerStatuses []ContainerStatus
+		InitContainerStatuses, ContainerStatuses []corev1.ContainerStatus
 	}
 	// SidecarProbeFailedAt is when the sidecar last failed its liveness probe, by the clock of its Kubernetes node.
 	// Only Events show that, so it is zero unless the caller has read them.
@@ -85,60 +87,32 @@ type Condition struct {
 	LastTransitionTime time.Time
 }
 
-// ContainerStatus is what the kubelet reports about a container.
-type ContainerStatus struct {
-	Name, Image, ContainerID string
-	// Started is whether the startup probe has passed. It is not fully reliable from Kubernetes 1.35 on: a new
-	// container may show its predecessor's value for a second, and a restarted kubelet may set it without probing.
-	Started          bool
-	RestartCount     int
-	State, LastState ContainerState
-}
+// HasStarted reports whether the container's startup probe has passed. It is not fully reliable from Kubernetes 1.35
+// on: a new container may show its predecessor's value for a second, and a restarted kubelet may set it without
+// probing.
+func HasStarted(status corev1.ContainerStatus) bool { return status.Started != nil && *status.Started }
 
-// ContainerState is a container's state as the kubelet reports it. At most one field is not nil.
-type ContainerState struct {
-	Waiting    *ContainerWaiting
-	Running    *ContainerRunning
-	Terminated *ContainerTerminated
-}
-
-// ContainerWaiting says why a container is not running yet.
-type ContainerWaiting struct {
-	Reason  Reason
-	Message string
-}
-
-// ContainerRunning has a running container's start time, by the clock of its Kubernetes node.
-type ContainerRunning struct{ StartedAt time.Time }
-
-// ContainerTerminated says how a container has exited.
-type ContainerTerminated struct {
-	ExitCode   int
-	FinishedAt time.Time
-	Message    string
-}
-
-// String describes the state for a person.
-func (s ContainerState) String() string {
+// DescribeState describes a container's state for a person.
+func DescribeState(s corev1.ContainerState) string {
 	switch {
 	case s.Running != nil:
 		return "running"
 	case s.Terminated != nil:
-		return strings.TrimSpace("exit code " + strconv.Itoa(s.Terminated.ExitCode) + " " + s.Terminated.Message)
+		return strings.TrimSpace("exit code " + strconv.Itoa(int(s.Terminated.ExitCode)) + " " + s.Terminated.Message)
 	case s.Waiting != nil:
-		return strings.TrimSuffix(string(s.Waiting.Reason)+": "+s.Waiting.Message, ": ")
+		return strings.TrimSuffix(s.Waiting.Reason+": "+s.Waiting.Message, ": ")
 	}
 	return "not created yet"
 }
 
 // CannotStart reports whether the kubelet has tried to start the container, and failed.
-func (s ContainerState) CannotStart() bool {
-	return s.Waiting != nil && !slices.Contains([]Reason{"", ContainerCreating, PodInitializing}, s.Waiting.Reason)
+func CannotStart(s corev1.ContainerState) bool {
+	return s.Waiting != nil && !slices.Contains([]string{"", ContainerCreating, PodInitializing}, s.Waiting.Reason)
 }
 
 // IsWaitingForLocks reports whether the container is only waiting for the pod to acquire its locks. In that case, the
 // kubelet's message names the variable HOLDFAST_MAY_START, which is still empty.
-func (s ContainerState) IsWaitingForLocks() bool {
+func IsWaitingForLocks(s corev1.ContainerState) bool {
 	return s.Waiting != nil && strings.Contains(s.Waiting.Message, "HOLDFAST_MAY_START")
 }
 
@@ -173,13 +147,13 @@ func (p Pod) SidecarCPURequestMillicores() int64 {
 }
 
 // SidecarStatus returns the sidecar's container status, or the zero value until the kubelet has reported it.
-func (p Pod) SidecarStatus() ContainerStatus {
+func (p Pod) SidecarStatus() corev1.ContainerStatus {
 	for _, status := range p.Status.InitContainerStatuses {
 		if status.Name == SidecarName {
 			return status
 		}
 	}
-	return ContainerStatus{}
+	return corev1.ContainerStatus{}
 }
 
 // IsSidecarRunning reports whether the sidecar container is running, even if its startup probe has not passed yet.
@@ -207,7 +181,7 @@ func (p Pod) StartsOnlyWhenHoldingLocks() bool {
 func (p Pod) ApplicationHasStarted() bool {
 	return slices.ContainsFunc(
 		slices.Concat(p.Status.InitContainerStatuses, p.Status.ContainerStatuses),
-		func(status ContainerStatus) bool {
+		func(status corev1.ContainerStatus) bool {
 			return status.Name != SidecarName && status.Name != waitContainerName && status.ContainerID != ""
 		})
 }
@@ -218,9 +192,14 @@ func (p Pod) HasInitContainerThatAwaitsLocks() bool {
 	return slices.ContainsFunc(p.Spec.InitContainers, func(c Container) bool { return c.Name == waitContainerName })
 }
 
-// IsTerminatingOrFinished reports whether the pod is being deleted, or has the phase Succeeded or Failed.
+// IsFinished reports whether the pod has the phase Succeeded or Failed.
+func (p Pod) IsFinished() bool {
+	return p.Status.Phase == corev1.PodSucceeded || p.Status.Phase == corev1.PodFailed
+}
+
+// IsTerminatingOrFinished reports whether the pod is being deleted, or is finished.
 func (p Pod) IsTerminatingOrFinished() bool {
-	return p.Metadata.DeletionTimestamp != nil || p.Status.Phase == PodSucceeded || p.Status.Phase == PodFailed
+	return p.Metadata.DeletionTimestamp != nil || p.IsFinished()
 }
 
 // LockNames returns the lock names in the pod's annotation holdfast.dev/locks.
@@ -231,17 +210,11 @@ func (p Pod) LockNames() []string {
 // Workload returns the pod's controller, or the Deployment if that is a Deployment's ReplicaSet. A pod without a
 // controller is its own workload.
 func (p Pod) Workload() OwnerReference {
-	for _, owner := range p.Metadata.OwnerReferences {
-		if !owner.Controller {
-			continue
-		}
-		deployment, hasHash := strings.CutSuffix(owner.Name, "-"+p.Metadata.Labels["pod-template-hash"])
-		if owner.Kind == "ReplicaSet" && hasHash {
-			return OwnerReference{Kind: "Deployment", Name: deployment, Controller: true}
-		}
-		return owner
+	owner := p.controllerRef()
+	if deployment, hasHash := strings.CutSuffix(owner.Name, "-"+p.Metadata.Labels["pod-template-hash"]); owner.Kind == "ReplicaSet" && hasHash {
+		return OwnerReference{Kind: "Deployment", Name: deployment, Controller: true}
 	}
-	return OwnerReference{Kind: "Pod", Name: p.Metadata.Name}
+	return cmp.Or(owner, OwnerReference{Kind: "Pod", Name: p.Metadata.Name})
 }
 
 // Condition returns the pod's condition of this type, or the zero value.
@@ -274,7 +247,7 @@ func (p Pod) HasReadinessGate(lock string) bool {
 // clock of the pod's Kubernetes node, so they are comparable.
 func (p Pod) LockCondition(lock string) Condition {
 	condition, running := p.Condition("holdfast.dev/"+lock), p.SidecarStatus().State.Running
-	if running == nil || condition.LastTransitionTime.Before(running.StartedAt) {
+	if running == nil || condition.LastTransitionTime.Before(running.StartedAt.Time) {
 		return Condition{}
 	}
 	return condition

@@ -12,7 +12,7 @@ const (
 	False ConditionStatus = "False"
 )
 
-// Reason is the reason field of a condition, or of a waiting container.
+// Reason is the reason field of a condition.
 type Reason string
 
 // The reasons of the pod condition that a sidecar writes, as defined by the Java class ConditionReasons. NoQuorum and
@@ -53,13 +53,13 @@ const (
 
 // The reasons for which a container waits.
 const (
-	ContainerCreating Reason = "ContainerCreating"
-	CrashLoopBackOff  Reason = "CrashLoopBackOff"
-	ErrImageNeverPull Reason = "ErrImageNeverPull"
-	ErrImagePull      Reason = "ErrImagePull"
-	ImagePullBackOff  Reason = "ImagePullBackOff"
-	InvalidImageName  Reason = "InvalidImageName"
-	PodInitializing   Reason = "PodInitializing"
+	ContainerCreating = "ContainerCreating"
+	CrashLoopBackOff  = "CrashLoopBackOff"
+	ErrImageNeverPull = "ErrImageNeverPull"
+	ErrImagePull      = "ErrImagePull"
+	ImagePullBackOff  = "ImagePullBackOff"
+	InvalidImageName  = "InvalidImageName"
+	PodInitializing   = "PodInitializing"
 )
 
 // TermEndReason says why a term has ended.
@@ -83,15 +83,6 @@ const (
 	EventAuthorityExpiring EventReason = "AuthorityExpiring"
 	EventFailedCreate      EventReason = "FailedCreate"
 	EventSuspensionBroken  EventReason = "SuspensionBroken"
-)
-
-// PodPhase is the value of a pod's status.phase.
-type PodPhase string
-
-// The phases of a pod that has ended.
-const (
-	PodSucceeded PodPhase = "Succeeded"
-	PodFailed    PodPhase = "Failed"
 )
 
 // RedisNodeState is the state of a Redis node in a RedisNodeSet's status. It says whether the node counts toward the

@@ -88,8 +88,8 @@ func (r *Report) whyReplicaIsStuck(pod cluster.Pod) string {
 		return "cannot be scheduled: " + scheduled.Message
 	}
 	for _, container := range pod.Status.ContainerStatuses {
-		if container.State.CannotStart() {
-			return "cannot start: " + container.State.String()
+		if cluster.CannotStart(container.State) {
+			return "cannot start: " + cluster.DescribeState(container.State)
 		}
 	}
 	if created := pod.Metadata.CreationTimestamp; r.Now.Sub(created) > operatorStartupGracePeriod {

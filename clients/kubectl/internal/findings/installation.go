@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	admissionv1 "k8s.io/api/admissionregistration/v1"
+
 	"holdfast.dev/kubectl-holdfast/internal/cluster"
 	"holdfast.dev/kubectl-holdfast/internal/rules"
 	"holdfast.dev/kubectl-holdfast/internal/survey"
@@ -21,7 +23,7 @@ const (
 // could not be read.
 type installation struct {
 	operators []cluster.Deployment
-	webhooks  []cluster.WebhookConfiguration
+	webhooks  []admissionv1.MutatingWebhookConfiguration
 
 	operatorsErr, webhooksErr error
 }
@@ -104,7 +106,7 @@ func (r *Report) checkWebhookRegistration(i installation) bool {
 	}
 	for _, configuration := range i.webhooks {
 		for _, webhook := range configuration.Webhooks {
-			if webhook.Name == injectionWebhookName && webhook.ClientConfig.CABundle == "" {
+			if webhook.Name == injectionWebhookName && len(webhook.ClientConfig.CABundle) == 0 {
 				r.add(Fault, "webhook", "its configuration has no caBundle, so the API server does not trust it", "See docs/install.md#the-webhooks-certificate")
 				return false
 			} else if webhook.Name == injectionWebhookName {

@@ -67,7 +67,7 @@ func (r *Report) checkPod(pod cluster.Pod, name string) *Finding {
 // reports NoQuorum, or is still waiting to start. No sidecar can start without the lock's Secret.
 func isFailingBecauseLockNotReady(lock cluster.Lock, pod cluster.Pod) bool {
 	state := pod.SidecarStatus().State
-	return lock.Condition("Ready").Status != cluster.True && (pod.LockCondition(lock.Metadata.Name).Reason == cluster.NoQuorum || state.Waiting != nil && !state.CannotStart())
+	return lock.Condition("Ready").Status != cluster.True && (pod.LockCondition(lock.Metadata.Name).Reason == cluster.NoQuorum || state.Waiting != nil && !cluster.CannotStart(state))
 }
 
 // addPodFinding adds a finding about a pod. Pods of one workload with the same message share one finding.

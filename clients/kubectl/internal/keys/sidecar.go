@@ -54,7 +54,7 @@ func readMutexAndPods(session *cli.Session, name string) (cluster.Lock, []cluste
 	}
 	return lock, slices.DeleteFunc(slices.Clone(s.LockSnapshot(lock).Pods), func(pod cluster.Pod) bool {
 		hasRun := pod.IsSidecarRunning() || pod.SidecarStatus().ContainerID != ""
-		return !pod.HasSidecar() || !hasRun || pod.Status.Phase == cluster.PodSucceeded || pod.Status.Phase == cluster.PodFailed
+		return !pod.HasSidecar() || !hasRun || pod.IsFinished()
 	}), s.RequirePods()
 }
 

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
+
 	"holdfast.dev/kubectl-holdfast/internal/cluster"
 )
 
@@ -89,7 +91,7 @@ func DiagnosePod(lock cluster.Lock, pod cluster.Pod, now time.Time) PodVerdict {
 
 func (d podDiagnoser) diagnose() PodVerdict {
 	pod := d.pod
-	if pod.Status.Phase == cluster.PodSucceeded || pod.Status.Phase == cluster.PodFailed {
+	if pod.IsFinished() {
 		return PodVerdict{State: PodEnded, Why: "the pod has ended"}
 	}
 	// Check for a holder first, because a sidecar may acquire a lock before the kubelet reports it as running.
@@ -107,13 +109,13 @@ func (d podDiagnoser) diagnose() PodVerdict {
 		return d.startingOrBroken(appendDetail("the pod has no Kubernetes node", pod.Condition("PodScheduled").Message), d.describePodCommand())
 	case d.pod.IsOnUnreachableNode():
 		return brokenVerdict(d.describeUnreachableNode())
-	case sidecar.CannotStart():
+	case cluster.CannotStart(sidecar):
 		return brokenVerdict(d.describeStartFailure(pod.SidecarStatus(), "its sidecar"))
 	case sidecar.Terminated != nil:
 		return brokenVerdict(fmt.Sprintf("its sidecar has ended with code %d", sidecar.Terminated.ExitCode), d.logsCommand(cluster.SidecarName))
 	case sidecar.Running == nil:
 		return d.startingOrBroken("its sidecar has not started", d.describePodCommand())
-	case pod.SidecarProbeFailedAt.After(sidecar.Running.StartedAt) && d.now.Sub(pod.SidecarProbeFailedAt) < probeFailureLifetime:
+	case pod.SidecarProbeFailedAt.After(sidecar.Running.StartedAt.Time) && d.now.Sub(pod.SidecarProbeFailedAt) < probeFailureLifetime:
 		return brokenVerdict("its sidecar has just failed a liveness probe", d.describePodCommand())
 	case d.lock.IsMutex() && d.lock.Condition("Ready").Reason == cluster.NodeSetReplaced:
 		return d.markBrokenIfAppContainerFails(PodVerdict{State: PodWaiting, Why: "the lock's Redis nodes were replaced, so it may get no keys"})
@@ -154,7 +156,7 @@ func (d podDiagnoser) diagnoseFromCondition() PodVerdict {
 	case d.lock.RedisContradictsSidecarReport(d.pod.Metadata.Name):
 		// Do not suggest deleting the pod: the lock's Service may route to it, so that could stop the traffic.
 		return brokenVerdict("Redis contradicts its last report, and it may hold the lock; check whether it reaches the API server before you restart it", logs)
-	case report.Type == "" && d.now.Sub(d.pod.SidecarStatus().State.Running.StartedAt) < firstReportGracePeriod:
+	case report.Type == "" && d.now.Sub(d.pod.SidecarStatus().State.Running.StartedAt.Time) < firstReportGracePeriod:
 		return PodVerdict{State: PodStarting, Why: "its sidecar has not reported yet"}
 	case report.Type == "":
 		return brokenVerdict("its sidecar does not report, and may not reach the API server; if it lacks CPU, "+d.sidecarCPUAdvice(), logs)
@@ -281,8 +283,8 @@ func (d podDiagnoser) markBrokenIfAppContainerFails(verdict PodVerdict) PodVerdi
 func (d podDiagnoser) findFailingContainer() (fault, next string) {
 	for _, container := range slices.Concat(d.pod.Status.InitContainerStatuses, d.pod.Status.ContainerStatuses) {
 		switch ended := container.State.Terminated; {
-		case container.Name == cluster.SidecarName, container.State.IsWaitingForLocks():
-		case container.State.CannotStart():
+		case container.Name == cluster.SidecarName, cluster.IsWaitingForLocks(container.State):
+		case cluster.CannotStart(container.State):
 			return d.describeStartFailure(container, "its container "+container.Name)
 		case ended != nil && ended.ExitCode != 0:
 			return fmt.Sprintf("its container %s has ended with code %d", container.Name, ended.ExitCode), d.logsCommand(container.Name)
@@ -292,17 +294,17 @@ func (d podDiagnoser) findFailingContainer() (fault, next string) {
 }
 
 // describeStartFailure explains why a container cannot start, and suggests a command.
-func (d podDiagnoser) describeStartFailure(container cluster.ContainerStatus, subject string) (fault, next string) {
+func (d podDiagnoser) describeStartFailure(container corev1.ContainerStatus, subject string) (fault, next string) {
 	switch container.State.Waiting.Reason {
 	case cluster.ErrImagePull, cluster.ImagePullBackOff, cluster.ErrImageNeverPull, cluster.InvalidImageName:
 		return "the image " + container.Image + " cannot be pulled", d.describePodCommand()
 	case cluster.CrashLoopBackOff:
-		if last := container.LastState.Terminated; container.Name == cluster.SidecarName && last != nil && last.ExitCode == exitCodePortInUse {
+		if last := container.LastTerminationState.Terminated; container.Name == cluster.SidecarName && last != nil && last.ExitCode == exitCodePortInUse {
 			return "a port of its sidecar is in use", d.logsCommand(container.Name) + " --previous"
 		}
 		return subject + " keeps ending", d.logsCommand(container.Name) + " --previous"
 	}
-	return subject + " cannot start: " + container.State.String(), d.describePodCommand()
+	return subject + " cannot start: " + cluster.DescribeState(container.State), d.describePodCommand()
 }
 
 // sidecarCPUAdvice says how to give the sidecar more CPU. The default request is at most 100m.

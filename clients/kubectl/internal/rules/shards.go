@@ -7,6 +7,8 @@ import (
 	"strings"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
+
 	"holdfast.dev/kubectl-holdfast/internal/cluster"
 )
 
@@ -146,13 +148,13 @@ func mayHaveDisplaced(cause, term cluster.Term) bool {
 // if only the application crashes, the sidecar releases the shards gracefully. So a container that exited with a
 // non-zero code during the term also counts as a crash.
 func (a lockAssessor) endedInCrash(term cluster.Term) bool {
-	crashedDuringTerm := func(state cluster.ContainerState) bool {
+	crashedDuringTerm := func(state corev1.ContainerState) bool {
 		end := state.Terminated
-		return end != nil && end.ExitCode != 0 && !end.FinishedAt.Before(term.Since) && !end.FinishedAt.After(*term.Until)
+		return end != nil && end.ExitCode != 0 && !end.FinishedAt.Time.Before(term.Since) && !end.FinishedAt.After(*term.Until)
 	}
 	return term.EndReason == cluster.EndedVanished || term.EndReason == cluster.EndedUnhealthy || slices.ContainsFunc(a.Pods, func(pod cluster.Pod) bool {
-		return pod.Metadata.Name == term.Pod && slices.ContainsFunc(pod.Status.ContainerStatuses, func(container cluster.ContainerStatus) bool {
-			return crashedDuringTerm(container.State) || crashedDuringTerm(container.LastState)
+		return pod.Metadata.Name == term.Pod && slices.ContainsFunc(pod.Status.ContainerStatuses, func(container corev1.ContainerStatus) bool {
+			return crashedDuringTerm(container.State) || crashedDuringTerm(container.LastTerminationState)
 		})
 	})
 }

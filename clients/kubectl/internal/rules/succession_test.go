@@ -10,6 +10,8 @@ import (
 	"testing"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
+
 	"holdfast.dev/kubectl-holdfast/internal/cluster"
 )
 
@@ -84,7 +86,7 @@ func TestNoSuccessorIsFailingOrWouldYield(t *testing.T) {
 func podWithTraits(t *testing.T, name string, traits []string) (pod cluster.Pod) {
 	pod.Metadata = cluster.Metadata{Name: name, OwnerReferences: []cluster.OwnerReference{{Kind: "StatefulSet", Name: "web", Controller: true}}}
 	pod.Spec.NodeName, pod.Spec.InitContainers = name, []cluster.Container{{Name: cluster.SidecarName}}
-	pod.Status.InitContainerStatuses = []cluster.ContainerStatus{{Name: cluster.SidecarName, State: cluster.ContainerState{Running: &cluster.ContainerRunning{}}}}
+	pod.Status.InitContainerStatuses = []corev1.ContainerStatus{{Name: cluster.SidecarName, State: corev1.ContainerState{Running: &corev1.ContainerStateRunning{}}}}
 	pod.Status.Conditions = []cluster.Condition{{Type: "Ready"}, {Type: "ContainersReady", Status: "True"}, {Type: "holdfast.dev/pay", Reason: "Campaigning"}}
 	ready, containers, report := &pod.Status.Conditions[0], &pod.Status.Conditions[1], &pod.Status.Conditions[2]
 	for _, trait := range traits {

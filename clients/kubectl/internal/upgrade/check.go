@@ -7,6 +7,8 @@ import (
 	"math/rand/v2"
 	"strings"
 
+	corev1 "k8s.io/api/core/v1"
+
 	"holdfast.dev/kubectl-holdfast/internal/cluster"
 	"holdfast.dev/kubectl-holdfast/internal/rules"
 )
@@ -49,7 +51,7 @@ func planImageChecks(pods []cluster.Pod, image string) []imageCheck {
 			secrets += pod.Metadata.Namespace
 		}
 		add(pullConfig{image, pod.Spec.NodeName, sidecar.ImagePullPolicy, secrets}, imageCheck{pod, image})
-		if canSaveLeases(pod) && pod.SidecarStatus().Started {
+		if canSaveLeases(pod) && cluster.HasStarted(pod.SidecarStatus()) {
 			add(pullConfig{image: sidecar.Image}, imageCheck{pod, sidecar.Image})
 		}
 	}
@@ -107,7 +109,7 @@ func (c imageCheck) manifest(name string, seconds int) cluster.Object {
 
 // interpretImageCheckPod interprets the status of a check's pod. It returns nil once the image has proved to start.
 func interpretImageCheckPod(pod cluster.Pod) error {
-	var status cluster.ContainerStatus
+	var status corev1.ContainerStatus
 	for _, each := range pod.Status.ContainerStatuses {
 		if each.Name == "check" {
 			status = each
@@ -115,17 +117,17 @@ func interpretImageCheckPod(pod cluster.Pod) error {
 	}
 	switch ended := status.State.Terminated; {
 	case ended != nil && ended.ExitCode == exitCodeInvalidConfiguration:
-		return permanentError{fmt.Errorf("%w: %v", errConfigurationRejected, status.State)}
-	case status.Started:
+		return permanentError{fmt.Errorf("%w: %s", errConfigurationRejected, cluster.DescribeState(status.State))}
+	case cluster.HasStarted(status):
 		return nil
-	case pod.Status.Phase == cluster.PodFailed && pod.Status.Message != "":
+	case pod.Status.Phase == corev1.PodFailed && pod.Status.Message != "":
 		return permanentError{errors.New(pod.Status.Message)}
-	case ended != nil || status.State.CannotStart():
-		return permanentError{errors.New(status.State.String())}
+	case ended != nil || cluster.CannotStart(status.State):
+		return permanentError{errors.New(cluster.DescribeState(status.State))}
 	case status.State.Running != nil:
 		return errors.New("it runs, but does not answer as a sidecar does")
 	}
-	return fmt.Errorf("its container is %v", status.State)
+	return fmt.Errorf("its container is %s", cluster.DescribeState(status.State))
 }
 
 // checkImages runs the image checks for these pods, and fails unless all pass.

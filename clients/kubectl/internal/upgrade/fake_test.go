@@ -9,6 +9,9 @@ import (
 	"sync"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
 	"holdfast.dev/kubectl-holdfast/internal/cluster"
 )
 
@@ -163,16 +166,16 @@ func (f *fakeCluster) RestoreSidecarImage(p cluster.Pod) error {
 
 func (f *fakeCluster) scheduleRestart(before cluster.Pod, name string) {
 	withSidecarImage(name)(f.findPod(before.Metadata.Name))
-	runs := withSidecarStatus(func(s *cluster.ContainerStatus) {
-		s.ContainerID, s.Started, s.RestartCount = s.ContainerID+"+", false, s.RestartCount+1
-		s.State = cluster.ContainerState{Running: &cluster.ContainerRunning{StartedAt: f.now}}
+	runs := withSidecarStatus(func(s *corev1.ContainerStatus) {
+		s.ContainerID, s.Started, s.RestartCount = s.ContainerID+"+", new(false), s.RestartCount+1
+		s.State = corev1.ContainerState{Running: &corev1.ContainerStateRunning{StartedAt: metav1.NewTime(f.now)}}
 	})
 	exits := func(code int) podChange {
-		return withSidecarStatus(func(s *cluster.ContainerStatus) {
-			s.State = cluster.ContainerState{Terminated: &cluster.ContainerTerminated{ExitCode: code}}
+		return withSidecarStatus(func(s *corev1.ContainerStatus) {
+			s.State = corev1.ContainerState{Terminated: &corev1.ContainerStateTerminated{ExitCode: int32(code)}}
 		})
 	}
-	passes := withSidecarStatus(func(s *cluster.ContainerStatus) { s.Started = true })
+	passes := withSidecarStatus(func(s *corev1.ContainerStatus) { s.Started = new(true) })
 	resumes := func(p *cluster.Pod) {
 		for _, lock := range p.LockNames() {
 			if token := before.FencingToken(lock); token == "" {
@@ -205,7 +208,7 @@ func (f *fakeCluster) scheduleRestart(before cluster.Pod, name string) {
 		steps = []podChange{runs, exits(4)}
 	case "late-crashing":
 		inherits := func(p *cluster.Pod) { runs(p); passes(p); resumes(p) }
-		steps = []podChange{inherits, withSidecarStatus(func(s *cluster.ContainerStatus) { s.Started = false }), exits(4)}
+		steps = []podChange{inherits, withSidecarStatus(func(s *corev1.ContainerStatus) { s.Started = new(false) }), exits(4)}
 	}
 	f.pendingKubeletSteps[before.Metadata.Name] = steps
 }
@@ -243,28 +246,28 @@ func (f *fakeCluster) CreatePod(_ string, manifest cluster.Object, dryRun bool) 
 	}
 	var check cluster.Pod
 	check.Metadata.Name = manifest["metadata"].(cluster.Object)["name"].(string)
-	status := cluster.ContainerStatus{Name: "check"}
+	status := corev1.ContainerStatus{Name: "check"}
 	container := manifest["spec"].(cluster.Object)["containers"].([]cluster.Object)[0]
 	switch container["image"] {
 	case "volume-only":
-		status.Started = !slices.ContainsFunc(container["env"].([]cluster.Object), func(v cluster.Object) bool {
+		status.Started = new(!slices.ContainsFunc(container["env"].([]cluster.Object), func(v cluster.Object) bool {
 			return v["name"] == "HOLDFAST_START" && v["value"] == "Immediately"
-		})
-		if !status.Started {
-			status.State.Terminated = &cluster.ContainerTerminated{ExitCode: 2, Message: `HOLDFAST_START is "Immediately"; set Always or WhenHeld`}
+		}))
+		if !*status.Started {
+			status.State.Terminated = &corev1.ContainerStateTerminated{ExitCode: 2, Message: `HOLDFAST_START is "Immediately"; set Always or WhenHeld`}
 		}
 	case "missing":
-		status.State.Waiting = &cluster.ContainerWaiting{Reason: "ErrImagePull", Message: "not found"}
+		status.State.Waiting = &corev1.ContainerStateWaiting{Reason: "ErrImagePull", Message: "not found"}
 	case "deaf":
-		status.State.Running = &cluster.ContainerRunning{}
+		status.State.Running = &corev1.ContainerStateRunning{}
 	case "crashing":
-		status.State.Terminated = &cluster.ContainerTerminated{ExitCode: 2, Message: "unknown option"}
+		status.State.Terminated = &corev1.ContainerStateTerminated{ExitCode: 2, Message: "unknown option"}
 	case "forgetful":
-		status.State.Terminated = &cluster.ContainerTerminated{ExitCode: 2, Message: "mount the locks' Secrets there, or set HOLDFAST_LOCKS"}
+		status.State.Terminated = &corev1.ContainerStateTerminated{ExitCode: 2, Message: "mount the locks' Secrets there, or set HOLDFAST_LOCKS"}
 	default:
-		status.Started = true
+		status.Started = new(true)
 	}
-	check.Status.ContainerStatuses = []cluster.ContainerStatus{status}
+	check.Status.ContainerStatuses = []corev1.ContainerStatus{status}
 	f.checkPods[check.Metadata.Name] = check
 	return check, f.beforeCall("create a check")
 }

@@ -6,6 +6,9 @@ import (
 	"testing"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
 	"holdfast.dev/kubectl-holdfast/internal/cluster"
 )
 
@@ -28,10 +31,10 @@ func newPod(name, locks string, changes ...podChange) cluster.Pod {
 	p.Spec.InitContainers = []cluster.Container{{Name: cluster.SidecarName, Image: "v1", Env: []cluster.EnvVar{
 		{Name: "HOLDFAST_LOCKS", Value: "/etc/holdfast-locks"}, {Name: "HOLDFAST_STATE", Value: "/state"},
 	}}}
-	p.Status.InitContainerStatuses = []cluster.ContainerStatus{{
-		Name: cluster.SidecarName, ContainerID: "first", Started: true, State: cluster.ContainerState{Running: &cluster.ContainerRunning{StartedAt: startTime}},
+	p.Status.InitContainerStatuses = []corev1.ContainerStatus{{
+		Name: cluster.SidecarName, ContainerID: "first", Started: new(true), State: corev1.ContainerState{Running: &corev1.ContainerStateRunning{StartedAt: metav1.NewTime(startTime)}},
 	}}
-	p.Status.ContainerStatuses = []cluster.ContainerStatus{{Name: "app", ContainerID: "app"}}
+	p.Status.ContainerStatuses = []corev1.ContainerStatus{{Name: "app", ContainerID: "app"}}
 	withReadiness("True")(&p)
 	for _, lock := range p.LockNames() {
 		withLockCondition(lock, "Campaigning", "")(&p)
@@ -61,7 +64,7 @@ func withClosedReadinessGate(p *cluster.Pod) {
 func withLockCondition(lock, reason, token string) podChange {
 	return func(p *cluster.Pod) {
 		c := cluster.Condition{Type: "holdfast.dev/" + lock, Status: "False", Reason: cluster.Reason(reason)}
-		c.LastTransitionTime = p.SidecarStatus().State.Running.StartedAt
+		c.LastTransitionTime = p.SidecarStatus().State.Running.StartedAt.Time
 		if token != "" {
 			c.Status, c.Message = "True", "holds "+lock+" with fencing token "+token
 		}
@@ -75,7 +78,7 @@ func holding(lock string) podChange { return withLockCondition(lock, "Held", "7"
 // own.
 func holdingShards(p *cluster.Pod) {
 	setCondition(p, cluster.Condition{Type: "holdfast.dev/shards", Status: "True", Reason: "Held", Message: "holds 2 of 4 shards of shards",
-		LastTransitionTime: p.SidecarStatus().State.Running.StartedAt})
+		LastTransitionTime: p.SidecarStatus().State.Running.StartedAt.Time})
 }
 
 func withSidecarImage(name string) podChange {
@@ -85,7 +88,7 @@ func withSidecarImage(name string) podChange {
 	}
 }
 
-func withSidecarStatus(edit func(*cluster.ContainerStatus)) podChange {
+func withSidecarStatus(edit func(*corev1.ContainerStatus)) podChange {
 	return func(p *cluster.Pod) {
 		p.Status.InitContainerStatuses = slices.Clone(p.Status.InitContainerStatuses)
 		edit(&p.Status.InitContainerStatuses[0])
@@ -93,8 +96,8 @@ func withSidecarStatus(edit func(*cluster.ContainerStatus)) podChange {
 }
 
 func withSidecarWaiting(reason string) podChange {
-	return withSidecarStatus(func(s *cluster.ContainerStatus) {
-		s.Started, s.State = false, cluster.ContainerState{Waiting: &cluster.ContainerWaiting{Reason: cluster.Reason(reason)}}
+	return withSidecarStatus(func(s *corev1.ContainerStatus) {
+		s.Started, s.State = new(false), corev1.ContainerState{Waiting: &corev1.ContainerStateWaiting{Reason: reason}}
 	})
 }
 
@@ -128,7 +131,7 @@ func withStopOnLoss(p *cluster.Pod) {
 func waitingForLock(p *cluster.Pod) {
 	withStartWhenHeld(p)
 	withReadiness("False")(p)
-	p.Status.InitContainerStatuses[0].Started = false
+	p.Status.InitContainerStatuses[0].Started = new(false)
 	p.Status.ContainerStatuses[0].ContainerID = ""
 }
 

@@ -114,8 +114,8 @@ func compareUpgradeOrder(a, b *plannedPod) int {
 // starting for the first time does not count.
 func isSidecarFailing(pod cluster.Pod) bool {
 	status := pod.SidecarStatus()
-	works := pod.IsSidecarRunning() && (status.Started || pod.StartsOnlyWhenHoldingLocks())
-	return !works && (status.RestartCount > 0 || status.State.Terminated != nil || status.State.CannotStart())
+	works := pod.IsSidecarRunning() && (cluster.HasStarted(status) || pod.StartsOnlyWhenHoldingLocks())
+	return !works && (status.RestartCount > 0 || status.State.Terminated != nil || cluster.CannotStart(status.State))
 }
 
 func (s step) simulate(changed *plannedPod, members []*plannedPod) {
@@ -144,7 +144,7 @@ func (r planner) planStep(m *plannedPod, members []*plannedPod, locks []cluster.
 		return step{pod: m.Pod, action: actionRestartSidecar, notes: []string{"its sidecar does not run now"}}
 	case m.SidecarEnv("HOLDFAST_STOP_WITHIN") != "":
 		return skipStep(m, "it has holdfast.dev/on-lost: Stop, so a slow restart of its sidecar would end its work; "+recreateAdvice(m.Pod))
-	case !m.IsSidecarRunning() || !m.SidecarStatus().Started:
+	case !m.IsSidecarRunning() || !cluster.HasStarted(m.SidecarStatus()):
 		return skipStep(m, "it is starting; run this again when it runs")
 	case isMinorVersionBelow(r.kubeletVersions[m.Spec.NodeName], minKubeletMinorForSidecarRestart):
 		return skipStep(m, fmt.Sprintf("its Kubernetes node has version %s, and an upgrade in place needs 1.%d; %s",

@@ -67,8 +67,8 @@ func detectSidecarFailure(before, current cluster.Pod, checkImageEvents func() e
 	case hasEnded && status.ContainerID == old.ContainerID:
 		return checkImageEvents()
 	// CrashLoopBackOff alone is no failure, because the exit of the old sidecar can cause it.
-	case hasEnded, status.RestartCount > old.RestartCount+1, status.State.CannotStart() && status.State.Waiting.Reason != cluster.CrashLoopBackOff:
-		return fmt.Errorf("the sidecar fails: %v", status.State)
+	case hasEnded, status.RestartCount > old.RestartCount+1, cluster.CannotStart(status.State) && status.State.Waiting.Reason != cluster.CrashLoopBackOff:
+		return fmt.Errorf("the sidecar fails: %s", cluster.DescribeState(status.State))
 	}
 	return nil
 }
@@ -188,8 +188,8 @@ func (s step) checkPodRecoveredFromRestart(current cluster.Pod) error {
 func checkSidecarStarted(pod cluster.Pod) error {
 	switch status := pod.SidecarStatus(); {
 	case !pod.IsSidecarRunning():
-		return fmt.Errorf("the sidecar does not run: %v", status.State)
-	case !status.Started && !pod.StartsOnlyWhenHoldingLocks():
+		return fmt.Errorf("the sidecar does not run: %s", cluster.DescribeState(status.State))
+	case !cluster.HasStarted(status) && !pod.StartsOnlyWhenHoldingLocks():
 		return errors.New("the sidecar has not passed its startup probe")
 	}
 	return nil
