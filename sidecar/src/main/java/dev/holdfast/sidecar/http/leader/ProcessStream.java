@@ -1,9 +1,9 @@
 package dev.holdfast.sidecar.http.leader;
 
+import dev.holdfast.sidecar.http.locks.DisconnectDetector;
 import dev.holdfast.sidecar.http.locks.LeaderLock;
 import dev.holdfast.sidecar.http.locks.LockWorkers;
 import dev.holdfast.sidecar.http.server.Call;
-import dev.holdfast.sidecar.http.server.DisconnectDetector;
 import dev.holdfast.sidecar.http.server.EventStream;
 import dev.holdfast.sidecar.http.server.EventStream.State;
 import dev.holdfast.sidecar.workers.WorkerCoordinator.DisconnectCause;

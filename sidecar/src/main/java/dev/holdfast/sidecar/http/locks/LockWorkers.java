@@ -8,7 +8,6 @@ import dev.holdfast.redlock.internal.election.InternalElection;
 import dev.holdfast.redlock.internal.protocol.CandidatePriority;
 import dev.holdfast.redlock.internal.shards.Shards;
 import dev.holdfast.sidecar.http.server.Call;
-import dev.holdfast.sidecar.http.server.DisconnectDetector;
 import dev.holdfast.sidecar.http.server.EventStream;
 import dev.holdfast.sidecar.http.server.EventStream.State;
 import dev.holdfast.sidecar.http.server.Problem;

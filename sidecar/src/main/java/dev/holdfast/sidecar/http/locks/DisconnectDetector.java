@@ -1,6 +1,7 @@
-package dev.holdfast.sidecar.http.server;
+package dev.holdfast.sidecar.http.locks;
 
 import dev.holdfast.connections.NettyChannels;
+import dev.holdfast.sidecar.http.server.Call;
 import dev.holdfast.sidecar.workers.WorkerCoordinator.DisconnectCause;
 import io.netty.channel.ChannelDuplexHandler;
 import io.netty.channel.ChannelHandlerContext;
