@@ -2,10 +2,8 @@ package dev.holdfast.client;
 
 import dev.holdfast.client.JsonReader.Value;
 import dev.holdfast.client.Sidecar.Response;
-import dev.holdfast.client.Sidecar.Response.AssignedShard;
 import dev.holdfast.client.Sidecar.Response.Held;
 import dev.holdfast.client.Sidecar.Response.NotHeld;
-import dev.holdfast.client.Sidecar.Response.ShardAssignment;
 import dev.holdfast.client.Sidecar.WaitOptions;
 import java.io.IOException;
 import java.lang.ref.WeakReference;
@@ -45,9 +43,6 @@ final class HttpSidecar implements Sidecar {
 
     /** The largest {@code leaseDuration} that a lock can have, which is also the largest {@code lockDelay}. */
     private static final Duration MAX_LEASE_OR_LOCK_DELAY = Duration.ofMinutes(10);
-
-    /** The shortest {@code pinFor} that the sidecar accepts. */
-    private static final Duration MIN_PIN = Duration.ofMillis(100);
 
     /**
      * The query of a standby's poll. The sidecar responds to a worker at once, whatever the query. But with
@@ -156,7 +151,7 @@ final class HttpSidecar implements Sidecar {
 
     @Override
     public CompletableFuture<Response> acquirePinned(String lock, String key, WaitOptions waitOptions, PinTimes times) {
-        return acquireKey(lock, key, pinTimesAsJsonFields(times) + ",", waitOptions);
+        return acquireKey(lock, key, SidecarJson.pinTimesAsJsonFields(times) + ",", waitOptions);
     }
 
     private CompletableFuture<Response> acquireKey(String lock, String key, String fields, WaitOptions waitOptions) {
@@ -164,13 +159,8 @@ final class HttpSidecar implements Sidecar {
                 lock,
                 newPostRequest(
                         lockPath(lock) + "/keys/" + urlEncode(key) + "/acquire",
-                        "{" + fields + waitOptionsAsJsonFields(waitOptions) + "}"),
+                        "{" + fields + SidecarJson.waitOptionsAsJsonFields(waitOptions) + "}"),
                 waitOptions);
-    }
-
-    private static String pinTimesAsJsonFields(PinTimes times) {
-        Duration atMost = times.atMost().compareTo(MIN_PIN) > 0 ? times.atMost() : MIN_PIN;
-        return "\"pinFor\":\"" + atMost + "\",\"pinAtLeast\":\"" + times.atLeast() + '"';
     }
 
     @Override
@@ -180,15 +170,8 @@ final class HttpSidecar implements Sidecar {
                 lock,
                 newPostRequest(
                         lockPath(lock) + "/acquire",
-                        "{\"keys\":[" + list + "]," + waitOptionsAsJsonFields(waitOptions) + "}"),
+                        "{\"keys\":[" + list + "]," + SidecarJson.waitOptionsAsJsonFields(waitOptions) + "}"),
                 waitOptions);
-    }
-
-    private static String waitOptionsAsJsonFields(WaitOptions waitOptions) {
-        return (waitOptions.hasWaitForCondition()
-                        ? "\"waitFor\":\"" + waitOptions.waitFor() + '"'
-                        : "\"wait\":\"" + waitOptions.maxWait().toMillis() + "ms\"")
-                + ",\"requestId\":\"" + waitOptions.requestId() + '"';
     }
 
     private CompletableFuture<Response> acquire(String lock, HttpRequest.Builder request, WaitOptions waitOptions) {
@@ -196,9 +179,9 @@ final class HttpSidecar implements Sidecar {
         // and for lockDelay to pass, even if the caller's wait is shorter.
         Duration waiting = waitOptions.maxWait().plus(MAX_LEASE_OR_LOCK_DELAY.multipliedBy(2));
         ResponseParser<Response> responseParser = (status, body) -> switch (status) {
-            case 200, 201 -> parseHeld(body);
+            case 200, 201 -> SidecarJson.parseHeld(body);
             case 204 -> waitOptions.isCancellation() ? new NotHeld("cancelled", false) : null;
-            case 409 -> body.has("holder") ? parseNotHeld(body) : new Response.DuplicateRequest();
+            case 409 -> body.has("holder") ? SidecarJson.parseNotHeld(body) : new Response.DuplicateRequest();
             default -> null;
         };
         // Send the process ID, so that the sidecar can drop this process's waiting requests if the process freezes.
@@ -270,7 +253,9 @@ final class HttpSidecar implements Sidecar {
             throw new HoldfastException(lock + " has mode Shards and no leader; call shards(\"" + lock + "\")", null);
         }
         updateWorkerTimingsOrRefuseSidecar(lock, body);
-        return body.number("fencingToken") > 0 ? parseHeld(body) : new NotHeld("this pod no longer leads", false);
+        return body.number("fencingToken") > 0
+                ? SidecarJson.parseHeld(body)
+                : new NotHeld("this pod no longer leads", false);
     }
 
     @Override
@@ -280,15 +265,15 @@ final class HttpSidecar implements Sidecar {
 
     @Override
     public CompletableFuture<Response> extendPin(String lock, Held held, PinTimes times) {
-        return renewKey(held, "{" + pinTimesAsJsonFields(times) + "}");
+        return renewKey(held, "{" + SidecarJson.pinTimesAsJsonFields(times) + "}");
     }
 
     private CompletableFuture<Response> renewKey(Held held, String json) {
         return sendAsync(
                 newPostRequest("/v1/leases/" + held.leaseId() + "/renew", json).timeout(REQUEST_TIMEOUT),
                 (status, body) -> switch (status) {
-                    case 200 -> parseHeld(body);
-                    case 404, 410 -> parseNotHeld(body);
+                    case 200 -> SidecarJson.parseHeld(body);
+                    case 404, 410 -> SidecarJson.parseNotHeld(body);
                     default -> null;
                 });
     }
@@ -378,7 +363,7 @@ final class HttpSidecar implements Sidecar {
                     String mode = body.text("mode");
                     if (status == 200 && mode.equals("Shards")) {
                         updateWorkerTimingsOrRefuseSidecar(lock, body);
-                        return parseShardAssignment(body);
+                        return SidecarJson.parseShardAssignment(body);
                     }
                     // Detect a lock that is not of mode Shards. For such a lock, the sidecar responds with 200 and the
                     // other mode's name, or with 400 if the request has the query parameter "more". That parameter is
@@ -405,7 +390,7 @@ final class HttpSidecar implements Sidecar {
     public CompletableFuture<Response> leaveShardedLock(String lock) {
         return sendAsync(
                 newPostRequest(lockPath(lock) + "/resign", "{}").timeout(REQUEST_TIMEOUT),
-                (status, body) -> status < 300 ? parseShardAssignment(body) : null);
+                (status, body) -> status < 300 ? SidecarJson.parseShardAssignment(body) : null);
     }
 
     @Override
@@ -530,47 +515,6 @@ final class HttpSidecar implements Sidecar {
         }
         boolean isRetryable = status == 429 || status == 503;
         return isRetryable ? new IOException(why) : new HoldfastException(why, null);
-    }
-
-    private static Held parseHeld(Value json) {
-        Value tokens = json.get("fencingTokens");
-        return new Held(
-                json.text("leaseId"),
-                json.number("fencingToken"),
-                (int) json.number("slot"),
-                Duration.ofMillis(json.number("waitedMs")),
-                Duration.ofMillis(json.number("validForMs")),
-                json.text("handingOver").equals("true"),
-                json.has("slot"),
-                tokens.fields().keySet().stream().collect(Collectors.toMap(key -> key, tokens::number)),
-                parseEnding(json.text("ending")));
-    }
-
-    private static Ending parseEnding(String word) {
-        return switch (word) {
-            case "" -> Ending.NONE;
-            case "max-hold" -> Ending.MAX_HOLD;
-            case "revoked" -> Ending.REVOKED;
-            default -> Ending.OTHER;
-        };
-    }
-
-    private static NotHeld parseNotHeld(Value json) {
-        return new NotHeld(json.text("detail"), json.number("keptForMs") > 0, parseEnding(json.text("reason")));
-    }
-
-    private static ShardAssignment parseShardAssignment(Value json) {
-        Map<Integer, AssignedShard> shards = new TreeMap<>();
-        for (String list : List.of("shards", "leaving")) {
-            for (Value shard : json.get(list).items()) {
-                int slot = (int) shard.number("shard");
-                Duration validFor = Duration.ofMillis(shard.number("validForMs"));
-                Held held = new Held(
-                        "", shard.number("fencingToken"), slot, Duration.ZERO, validFor, list.equals("leaving"));
-                shards.put(slot, new AssignedShard(held, shard.text("shardSelector")));
-            }
-        }
-        return new ShardAssignment((int) json.number("of"), shards, json.text("message"));
     }
 
     private static String lockPath(String lock) {
