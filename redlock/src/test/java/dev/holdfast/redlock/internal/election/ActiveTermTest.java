@@ -198,6 +198,23 @@ class ActiveTermTest {
     }
 
     @Test
+    void termWithoutGrantedValidityIsHandedOverAtOnce() {
+        leader.handOver(Optional.empty());
+
+        assertAbout(untilStandbyLeads(), ZERO);
+    }
+
+    @Test
+    void resignationDoesNotWaitForTheGrantedValidity() {
+        Leadership.Leading leading = (Leadership.Leading) leader.promise();
+        assertThat(leading.validFor()).isGreaterThan(ofSeconds(5));
+
+        leader.resign(leading.fencingToken(), Optional.empty());
+
+        assertAbout(untilStandbyLeads(), ZERO);
+    }
+
+    @Test
     void resignationEndsAProlongedHandOverAtOnce() {
         beginHandOver();
         for (int second = 0; second < 15; second++) {

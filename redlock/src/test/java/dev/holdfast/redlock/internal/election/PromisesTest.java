@@ -107,19 +107,8 @@ class PromisesTest {
     }
 
     @Test
-    void podWithoutPromisesHandsOverAtOnce() throws Exception {
-        long began = System.nanoTime();
-
-        leader.handOver(Optional.empty());
-
-        assertThat(nextBegan.get(PATIENCE.toSeconds(), TimeUnit.SECONDS) - began)
-                .isLessThan(LEASE.dividedBy(2).toNanos());
-    }
-
-    @Test
-    void resigningWithTheTokenReleasesTheLockAtOnce() throws Exception {
+    void resigningNeedsTheTokenOfTheTerm() throws Exception {
         Leadership.Leading promise = (Leadership.Leading) leader.promise();
-        long began = System.nanoTime();
 
         assertThat(leader.resign(promise.fencingToken() - 1, Optional.empty()).get(10, TimeUnit.SECONDS))
                 .as("with an earlier token")
@@ -127,7 +116,6 @@ class PromisesTest {
         assertThat(leader.resign(promise.fencingToken(), Optional.empty()).get(10, TimeUnit.SECONDS))
                 .isTrue();
 
-        assertThat(nextBegan.get(PATIENCE.toSeconds(), TimeUnit.SECONDS) - began)
-                .isLessThan(promise.validFor().dividedBy(2).toNanos());
+        assertThat(nextBegan).succeedsWithin(PATIENCE);
     }
 }
