@@ -51,7 +51,8 @@ class EndOfTermTest extends Scenarios {
             Long first = await().atMost(LONG_TIMEOUT).until(token, Objects::nonNull);
 
             await().during(lease().plusSeconds(1))
-                    .atMost(lease().plusSeconds(3))
+                    .atMost(LONG_TIMEOUT)
+                    .failFast("the term has ended", () -> !first.equals(token.call()))
                     .until(token, first::equals);
         });
     }

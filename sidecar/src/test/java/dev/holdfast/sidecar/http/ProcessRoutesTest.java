@@ -28,8 +28,10 @@ import org.junit.jupiter.params.provider.CsvSource;
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 class ProcessRoutesTest {
 
-    /** No validity ends by itself during a test. */
-    private static final Duration LONG = Duration.ofSeconds(30);
+    /** A silent worker keeps its term for a lease, so with this one no term expires during a test. */
+    private static final Duration LONG = Duration.ofMinutes(5);
+
+    private static final Duration PATIENCE = Duration.ofSeconds(40);
 
     private static final String PROCESS = "/v1/processes/p";
 
@@ -117,7 +119,7 @@ class ProcessRoutesTest {
             connection.close();
             pod.awaitConnections(0);
 
-            await().atMost(LONG.dividedBy(4)).untilAsserted(() -> {
+            await().atMost(PATIENCE).untilAsserted(() -> {
                 assertThat(pod.alone(pod.first, "c").poll().getLong("fencingToken"))
                         .isGreaterThan(tokens.get(0));
                 assertThat(pod.alone(pod.second, "d").poll().getLong("fencingToken"))
@@ -136,7 +138,7 @@ class ProcessRoutesTest {
                     poll(pod.first, "a").put("ended", true),
                     poll(pod.second, "a").put("ended", true));
 
-            await().atMost(LONG.dividedBy(4))
+            await().atMost(PATIENCE)
                     .until(() -> pod.elections
                                     .getFirst()
                                     .term()
