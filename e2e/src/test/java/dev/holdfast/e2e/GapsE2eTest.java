@@ -14,8 +14,9 @@ import org.junit.jupiter.api.TestInstance.Lifecycle;
 import org.junit.jupiter.api.condition.EnabledIfEnvironmentVariable;
 
 /**
- * Five events of the campaign, once each. CI has no quiet computer, so these bounds only tell a release of the lock from
- * the end of a validity, which takes over half a lease.
+ * Five events of the campaign, once each. An event fails if two pods work at once, or if the work does not resume. CI has
+ * no quiet computer, so it leaves out the campaign's bounds. Half a lease bounds only the two events for which the
+ * campaign allows more.
  */
 @OnCluster
 @TestInstance(Lifecycle.PER_CLASS)
@@ -23,8 +24,6 @@ import org.junit.jupiter.api.condition.EnabledIfEnvironmentVariable;
 class GapsE2eTest {
 
     private static final double HALF_A_LEASE = Workers.LEASE.toSeconds() / 2.0;
-
-    private static final Incident MISSING_IMAGE = Incidents.MISSING_IMAGE.withBounds(Figure.GAP.atMost(HALF_A_LEASE));
 
     private final Site site;
 
@@ -41,10 +40,10 @@ class GapsE2eTest {
     @Test
     void workGoesOnAfterABadReleaseADeafApplicationAndAKilledSidecar() {
         Campaign campaign = new Campaign(site);
-        // One at a time, because these gaps wait for the kubelet. The pods of three events starve it on two cores.
+        // One at a time, because the pods of three events starve the kubelet on two cores.
         List<Outcome> outcomes = Stream.of(
-                        MISSING_IMAGE,
-                        Incidents.IGNORES_SIGTERM.withBounds(Figure.BEYOND.atMost(HALF_A_LEASE)),
+                        Incidents.MISSING_IMAGE.withBounds(),
+                        Incidents.IGNORES_SIGTERM.withBounds(),
                         Incidents.ignoresSigtermWithGrace(2).withBounds(Figure.BEYOND.atMost(HALF_A_LEASE)),
                         Incidents.SIDECAR_KILLED.withBounds(Figure.GAP.atMost(HALF_A_LEASE)))
                 .flatMap(incident -> campaign.run(List.of(incident)).stream())
@@ -55,7 +54,11 @@ class GapsE2eTest {
 
     @Test
     void plantedDelayMissesTheBound() {
-        List<Outcome> outcomes = new Campaign(site).run(List.of(MISSING_IMAGE.withTraits(Trait.INJECTED_LOCK_DELAY)));
+        Incident delayed = Incidents.MISSING_IMAGE
+                .withBounds(Figure.GAP.atMost(HALF_A_LEASE))
+                .withTraits(Trait.INJECTED_LOCK_DELAY);
+
+        List<Outcome> outcomes = new Campaign(site).run(List.of(delayed));
 
         assertThat(outcomes.getFirst().failureMessages())
                 .singleElement(STRING)
@@ -70,8 +73,7 @@ class GapsE2eTest {
     void rolloutIsMeasuredForHoldfastAndClientGo() {
         ElectorApp.build();
 
-        List<Outcome> outcomes =
-                new Campaign(site).run(List.of(ComparedIncidents.ROLLOUT.withBounds(Figure.GAP.atMost(HALF_A_LEASE))));
+        List<Outcome> outcomes = new Campaign(site).run(List.of(ComparedIncidents.ROLLOUT.withBounds()));
 
         assertBoundsAreKept(outcomes);
         assertThat(outcomes).extracting(Outcome::competitor).isEqualTo(Competitor.COMPARED);

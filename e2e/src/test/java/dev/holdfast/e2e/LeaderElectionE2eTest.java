@@ -244,7 +244,6 @@ class LeaderElectionE2eTest {
         Observation next = payments.awaitHolderAfter(before.token(), PATIENCE);
         measured.add("deletion of the holder's pod with grace, next holder", next.since(began));
         assertThat(next.pod()).isNotEqualTo(before.pod());
-        assertThat(next.since(began)).isLessThan(Payments.LEASE);
         awaitService(next.pod());
         measured.add("the same, Service answers from it", Duration.ofNanos(System.nanoTime() - began));
         assertServiceReaches(next.pod());

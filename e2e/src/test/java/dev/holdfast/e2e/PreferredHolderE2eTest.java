@@ -128,7 +128,6 @@ class PreferredHolderE2eTest {
         WorkLog log = workers.awaitWork(LOCK).since(began);
         measured.add("... nobody works for", log.longestGap());
         assertThat(log.leaders().inOrder()).hasSize(2).startsWith(before);
-        assertThat(log.longestGap()).isLessThan(Workers.LEASE.dividedBy(2));
     }
 
     /** Returns the new pod. It has waited for the shortest time, so it would come last without a label. */

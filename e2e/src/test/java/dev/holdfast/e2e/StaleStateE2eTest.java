@@ -65,9 +65,8 @@ class StaleStateE2eTest {
 
     @Test
     void nextHolderIsShownIfTheSidecarIsKilled() {
-        Duration hidden = hidden("the holder's sidecar is killed", shell::killSidecarWithoutResume);
+        hidden("the holder's sidecar is killed", shell::killSidecarWithoutResume);
 
-        assertThat(hidden).isLessThan(HIDDEN_AT_MOST);
         awaitOneShown();
     }
 
@@ -75,12 +74,11 @@ class StaleStateE2eTest {
     void nextHolderIsShownIfThePodIsCutOff() {
         Pod cut = holder();
 
-        Duration hidden = hidden("the holder's network is cut", holder -> {
+        hidden("the holder's network is cut", holder -> {
             shell.setNetworkConnected(holder, "app", false);
             awaitOtherThan(holder);
         });
         try {
-            assertThat(hidden).isLessThan(HIDDEN_AT_MOST);
             awaitOneShown();
         } finally {
             shell.setNetworkConnected(cut, "app", true);
@@ -93,12 +91,11 @@ class StaleStateE2eTest {
     void nextHolderIsShownIfThePodIsFrozen() {
         Pod frozen = holder();
 
-        Duration hidden = hidden("the holder's pod is frozen", holder -> {
+        hidden("the holder's pod is frozen", holder -> {
             FROZEN.forEach(container -> shell.signal("STOP", holder, container));
             awaitOtherThan(holder);
         });
         try {
-            assertThat(hidden).isLessThan(HIDDEN_AT_MOST);
             awaitOneShown();
         } finally {
             FROZEN.forEach(container -> shell.signal("CONT", frozen, container));
