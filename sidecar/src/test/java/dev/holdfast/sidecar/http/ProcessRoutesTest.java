@@ -28,10 +28,8 @@ import org.junit.jupiter.params.provider.CsvSource;
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 class ProcessRoutesTest {
 
-    /** A silent worker keeps its term for a lease, so with this one no term expires during a test. */
-    private static final Duration LONG = Duration.ofMinutes(5);
-
-    private static final Duration PATIENCE = Duration.ofSeconds(40);
+    /** No validity ends by itself during a test. */
+    private static final Duration LONG = Duration.ofSeconds(30);
 
     private static final String PROCESS = "/v1/processes/p";
 
@@ -119,7 +117,7 @@ class ProcessRoutesTest {
             connection.close();
             pod.awaitConnections(0);
 
-            await().atMost(PATIENCE).untilAsserted(() -> {
+            await().atMost(LONG.dividedBy(4)).untilAsserted(() -> {
                 assertThat(pod.alone(pod.first, "c").poll().getLong("fencingToken"))
                         .isGreaterThan(tokens.get(0));
                 assertThat(pod.alone(pod.second, "d").poll().getLong("fencingToken"))
@@ -138,7 +136,7 @@ class ProcessRoutesTest {
                     poll(pod.first, "a").put("ended", true),
                     poll(pod.second, "a").put("ended", true));
 
-            await().atMost(PATIENCE)
+            await().atMost(LONG.dividedBy(4))
                     .until(() -> pod.elections
                                     .getFirst()
                                     .term()
