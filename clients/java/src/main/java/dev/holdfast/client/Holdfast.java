@@ -265,7 +265,8 @@ public final class Holdfast implements AutoCloseable {
     private void rejectNestedCall(String lock, String key) {
         for (Lease lease : openLeases) {
             boolean awaitsCommit = lease.awaitsCommitOfCurrentThread();
-            if ((awaitsCommit || lease.isWorkOnCurrentThread()) && lease.hasKey(KeyNames.fenceName(lock, key))) {
+            if ((awaitsCommit || lease.workRunner().isWorkOnCurrentThread())
+                    && lease.hasKey(KeyNames.fenceName(lock, key))) {
                 throw new IllegalStateException("this thread already holds " + Quoting.describeKeys(lock, List.of(key))
                         + (awaitsCommit
                                 ? " until its transaction ends; acquire the key once, before the transaction begins"
@@ -555,7 +556,7 @@ public final class Holdfast implements AutoCloseable {
      */
     public CompletionStage<Void> whenWorkUnderKeysHasEnded() {
         return CompletableFuture.allOf(openLeases.stream()
-                .filter(lease -> lease.isKey() && lease.isWorkOnOtherThread())
+                .filter(lease -> lease.isKey() && lease.workRunner().isWorkOnOtherThread())
                 .map(Lease::releaseEnded)
                 .toArray(CompletableFuture<?>[]::new));
     }

@@ -26,8 +26,8 @@ final class LeaderWorkThread<E extends Exception> {
     }
 
     /**
-     * Like {@link Lease#run}, but an interrupt of the calling thread tells the work to stop. This method then still
-     * waits for the work, and ends with the caller's interrupt flag set.
+     * Like {@link WorkRunner#run}, but an interrupt of the calling thread tells the work to stop. This method then
+     * still waits for the work, and ends with the caller's interrupt flag set.
      */
     @SuppressWarnings("unchecked") // The work can throw no other checked exception than E.
     void runAndAwait() throws E {
@@ -58,7 +58,7 @@ final class LeaderWorkThread<E extends Exception> {
 
     private void runUnderLease() {
         try {
-            lease.run(work, watchdog);
+            lease.workRunner().run(work, watchdog);
         } catch (Throwable e) {
             thrown = e;
         }

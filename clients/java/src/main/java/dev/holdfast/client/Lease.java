@@ -16,7 +16,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.CopyOnWriteArrayList;
-import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Future;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
@@ -37,17 +36,6 @@ public final class Lease implements AutoCloseable {
 
     /** How long the release of a key waits for its response even if an overrun is near. */
     private static final Duration MIN_RELEASE_WAIT = Duration.ofMillis(200);
-
-    /**
-     * Who interrupted the work's thread first, as determined when the work has to stop. It is {@code APPLICATION} if
-     * the application had already set the interrupt flag by then, and otherwise {@code CLIENT}. Until the work has to
-     * stop, it is {@code NOBODY}.
-     */
-    private enum InterruptSource {
-        NOBODY,
-        CLIENT,
-        APPLICATION
-    }
 
     private final String name;
 
@@ -92,17 +80,7 @@ public final class Lease implements AutoCloseable {
     /** Completes with the reason when the work has to stop. */
     private final CompletableFuture<String> stopReasonFuture = new CompletableFuture<>();
 
-    /** The thread that is running work under this lease, or null. */
-    private volatile @Nullable Thread workThread;
-
-    /**
-     * Who has interrupted the work's thread. Guarded by {@link #clientOpenLeases}, because the leases of nested work share one
-     * thread's interrupt flag.
-     */
-    private InterruptSource workThreadInterruptSource = InterruptSource.NOBODY;
-
-    /** Whether work is running whose overrun would exit the process. */
-    private volatile boolean exitsOnOverrun;
+    private final WorkRunner workRunner;
 
     private volatile boolean wasGracefulStopRequested;
     private volatile boolean wasLostByFailure;
@@ -152,6 +130,7 @@ public final class Lease implements AutoCloseable {
         this.releaseSender = releaseSender;
         this.timer = timer;
         this.clientOpenLeases = clientOpenLeases;
+        workRunner = new WorkRunner(this, stopReasonFuture, clientOpenLeases);
         clientOpenLeases.add(this);
         longestGrantedValidity = answer.validFor();
         validUntilNanos =
@@ -188,12 +167,8 @@ public final class Lease implements AutoCloseable {
                         || singleKeyLeases.stream().anyMatch(member -> member.name.equals(fenceName)));
     }
 
-    boolean isWorkOnCurrentThread() {
-        return workThread == Thread.currentThread();
-    }
-
-    boolean isWorkOnOtherThread() {
-        return workThread != null && !isWorkOnCurrentThread();
+    WorkRunner workRunner() {
+        return workRunner;
     }
 
     boolean awaitsCommitOfCurrentThread() {
@@ -322,7 +297,7 @@ public final class Lease implements AutoCloseable {
         return stopReasonFuture.thenApplyAsync(reason -> reason, Lease::runOnNewThread);
     }
 
-    private static void runOnNewThread(Runnable task) {
+    static void runOnNewThread(Runnable task) {
         new Thread(task, "holdfast-lost").start();
     }
 
@@ -423,7 +398,7 @@ public final class Lease implements AutoCloseable {
         long limit = validUntilNanos - nowNanos;
         if (isKey()) {
             for (Lease other : clientOpenLeases) {
-                if (other.exitsOnOverrun) {
+                if (other.workRunner.exitsOnOverrun()) {
                     limit = Math.min(
                             limit, Math.max(other.timeUntilWorkMustStop().toNanos(), MIN_RELEASE_WAIT.toNanos()));
                 }
@@ -448,90 +423,17 @@ public final class Lease implements AutoCloseable {
         return true;
     }
 
-    /**
-     * Runs work on this thread, and interrupts the thread when the work has to stop.
-     *
-     * @throws LeaseLostException if the work had to stop
-     */
+    /** Like {@link WorkRunner#run}, for work whose overrun only causes a warning. */
     <E extends Exception> void run(Work<E> work) throws E {
-        run(work, new WorkWatchdog(new WorkLogger(LOG, "the work of " + description), false));
+        workRunner.run(work, new WorkWatchdog(new WorkLogger(LOG, "the work of " + description), false));
     }
 
-    <E extends Exception> void run(Work<E> work, WorkWatchdog watchdog) throws E {
-        CountDownLatch ended = new CountDownLatch(1);
-        workThread = Thread.currentThread();
-        exitsOnOverrun = watchdog.exitsOnOverrun();
-        stopReasonFuture.thenAccept(reason -> {
-            interruptWorkThread();
-            runOnNewThread(() -> watchdog.watch(this, reason, ended));
-        });
-        boolean wasInterrupted = false;
-        try {
-            work.run(this);
-        } catch (Exception e) {
-            // Detach the thread before restoring the application's interrupt below. Otherwise that interrupt could be
-            // mistaken for the client's own, and be cleared.
-            InterruptSource cause = detachWorkThread();
-            wasInterrupted = WorkLogger.isCausedByInterrupt(e);
-            if (cause == InterruptSource.APPLICATION && wasInterrupted && !(e instanceof LeaseLostException)) {
-                // The application has interrupted the work, which then threw an exception such as InterruptedException.
-                // A LeaseLostException is about to replace that exception, so set the interrupt flag again. Otherwise
-                // the interrupt would be lost.
-                Thread.currentThread().interrupt();
-            }
-            throwIfLostBeforeWorkEnded(e);
-            throw e;
-        } finally {
-            detachWorkThread();
-            ended.countDown();
-            exitsOnOverrun = false;
-            if (wasInterrupted || stopReasonFuture.isDone()) {
-                threadsRelyingOnValidity.awaitThreadsRelyingOnValidity(validUntilNanos);
-            }
-        }
-        throwIfLostBeforeWorkEnded(null);
+    void awaitValidityReaders() {
+        threadsRelyingOnValidity.awaitThreadsRelyingOnValidity(validUntilNanos);
     }
 
-    private void interruptWorkThread() {
-        synchronized (clientOpenLeases) {
-            Thread thread = workThread;
-            if (thread != null) {
-                if (workThreadInterruptSource == InterruptSource.NOBODY) {
-                    boolean isFromApplication = thread.isInterrupted()
-                            && clientOpenLeases.stream()
-                                    .noneMatch(other -> other.workThread == thread
-                                            && other.workThreadInterruptSource == InterruptSource.CLIENT);
-                    workThreadInterruptSource =
-                            isFromApplication ? InterruptSource.APPLICATION : InterruptSource.CLIENT;
-                }
-                thread.interrupt();
-            }
-        }
-    }
-
-    /**
-     * Detaches the work's thread from this lease, and clears its interrupt flag if the client has set it. Returns who
-     * had interrupted the thread, or {@code NOBODY} if the work was not told to stop.
-     */
-    private InterruptSource detachWorkThread() {
-        Thread current = Thread.currentThread();
-        synchronized (clientOpenLeases) {
-            workThread = null;
-            InterruptSource cause = workThreadInterruptSource;
-            workThreadInterruptSource = InterruptSource.NOBODY;
-            if (cause == InterruptSource.CLIENT) {
-                Thread.interrupted();
-                // The flag that was just cleared may also have been set for an outer lease, whose work encloses this
-                // work on the same thread. If that outer work has to stop, interrupt the thread again.
-                clientOpenLeases.stream()
-                        .filter(other -> other.workThread == current && other.stopReasonFuture.isDone())
-                        .forEach(Lease::interruptWorkThread);
-            }
-            return cause;
-        }
-    }
-
-    private void throwIfLostBeforeWorkEnded(@Nullable Exception thrown) {
+    /** Throws if the lease was lost before its work had ended. Call it when the work ends. */
+    void throwIfLost(@Nullable Exception thrown) {
         if (!isClosed.get() && !isHeld()) {
             String reason = stopReasonFuture.getNow(describeEndingOr(describeExpiry()));
             throw new LeaseLostException(this, description + " was lost before its work had ended: " + reason, thrown);

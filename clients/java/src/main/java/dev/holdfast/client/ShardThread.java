@@ -82,7 +82,7 @@ final class ShardThread {
     private void runUnderLease(ShardWork work, boolean exitsOnOverrun) {
         WorkLogger logger = new WorkLogger(LOG, "the work of shard " + shard.number() + " of " + lock);
         try {
-            lease.run(held -> runRounds(work), new WorkWatchdog(logger, exitsOnOverrun));
+            lease.workRunner().run(held -> runRounds(work), new WorkWatchdog(logger, exitsOnOverrun));
         } catch (Exception | Error e) { // Includes errors, because bad input can overflow the work's stack.
             if (e instanceof LeaseLostException lost && lost.lease == lease) {
                 logger.logWhyWorkStopped(lost);
