@@ -2,18 +2,15 @@ package dev.holdfast.contract;
 
 import java.time.Duration;
 import java.util.Collections;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.TreeMap;
-import java.util.stream.Stream;
 
 /**
  * The settings of a lock, which the operator writes as JSON and a sidecar reads from a mounted file.
  *
- * <p>To add a setting, add a record component, and a line each to {@link #toJson} and {@link #ofJson}. It needs a
- * default, because stored files lack it. The sidecars of the last release ignore it.
+ * <p>To add a setting, add a record component, and write and read it in {@link LockFileJson}. It needs a default,
+ * because stored files lack it. The sidecars of the last release ignore it.
  *
  * @param namespace the lock's namespace, only as information for people who read the file; empty if the file has none
  * @param maxHold how long one holder may keep the lock; empty for no limit
@@ -55,14 +52,6 @@ public record LockFile(
 
     /** The form of a {@linkplain #revisionIn revision}. */
     static final String REVISION_REGEX = "[0-9a-f]{8}";
-
-    /**
-     * Written as {@code nodes} when the addresses are in {@code limitedNodes}. A sidecar that would ignore the lease
-     * limit rejects this invalid address, and quotes it in its error message. Its leases would otherwise outlast the
-     * quarantine, and a Redis data loss could give two holders.
-     */
-    private static final String NEEDS_NEWER_SIDECAR_PLACEHOLDER =
-            "none, because this lock's maxLeaseDuration needs a newer sidecar";
 
     /** Returns the name of a lock's file, which is also its key in the lock's Secret. */
     public static String name(String lock) {
@@ -149,32 +138,7 @@ public record LockFile(
 
     /** Converts the settings to an ordered JSON tree of maps, lists, strings, numbers and booleans. */
     public Map<String, Object> toJson() {
-        Map<String, Object> json = new LinkedHashMap<>();
-        json.put("lock", lock);
-        json.put("namespace", namespace);
-        json.put("mode", mode.name());
-        json.put("holders", holders);
-        json.put("leaseDuration", DurationText.format(leaseDuration));
-        json.put("lockDelay", DurationText.format(lockDelay));
-        maxHold.ifPresent(longest -> json.put("maxHold", DurationText.format(longest)));
-        appHealth.ifPresent(health -> json.put("appHealth", health.toJson()));
-        leaseLimit.ifPresent(limit -> json.put("maxLeaseDuration", DurationText.format(limit.longest)));
-        json.put("nodeSet", nodeSet.toJson(isLeaseLimitRequired()));
-        if (suspend) {
-            json.put("suspend", true);
-        }
-        if (shards > 0) {
-            json.put("shards", shards);
-        }
-        if (nextShards > 0) {
-            json.put("nextShards", nextShards);
-        }
-        if (!prefer.isEmpty()) {
-            json.put("prefer", prefer.stream().map(TreeMap::new).toList());
-        }
-        idleUntil.ifPresent(until -> json.put("idleUntil", until.name()));
-        handOverTimeout.ifPresent(timeout -> json.put("handOverTimeout", DurationText.format(timeout)));
-        return json;
+        return LockFileJson.write(this);
     }
 
     /** Converts the settings like {@link #toJson()}, and adds their {@linkplain #revisionIn revision}. */
@@ -198,39 +162,7 @@ public record LockFile(
      * @throws IllegalArgumentException if a field is missing or invalid; the message names it
      */
     public static LockFile ofJson(Map<?, ?> fields) {
-        JsonMap json = new JsonMap(fields);
-        LockFile file = new LockFile(
-                json.requiredString("lock"),
-                json.optionalString("namespace").orElse(""),
-                mode(json.requiredString("mode")),
-                json.intOrDefault("holders", 1),
-                json.requiredDuration("leaseDuration"),
-                json.optionalDuration("lockDelay").orElse(Duration.ZERO),
-                json.optionalDuration("maxHold"),
-                json.optionalObject("appHealth").map(AppHealth::ofJson),
-                json.optionalObject("nodeSet")
-                        .map(Nodes::ofJson)
-                        .orElseThrow(() -> new IllegalArgumentException("nodeSet is missing")),
-                json.booleanOrFalse("suspend"),
-                json.intOrDefault("shards", 0),
-                json.labelSets("prefer"),
-                json.intOrDefault("nextShards", 0),
-                json.optionalDuration("maxLeaseDuration")
-                        .map(longest -> new LeaseLimit(longest, requiresLeaseLimit(fields))),
-                json.optionalString("idleUntil").flatMap(IdleUntil::parse),
-                json.optionalDuration("handOverTimeout"));
-        if (file.mode == LockMode.Shards && (file.shards < 2 || file.shards > MAX_SHARDS)) {
-            throw new IllegalArgumentException("shards is " + file.shards + "; set 2 to " + MAX_SHARDS);
-        }
-        return file;
-    }
-
-    private static LockMode mode(String text) {
-        try {
-            return LockMode.valueOf(text);
-        } catch (IllegalArgumentException e) {
-            throw new IllegalArgumentException("mode is \"" + text + "\"; use Leader, Mutex or Shards", e);
-        }
+        return LockFileJson.read(fields);
     }
 
     /** Extracts the node set's uid, even from a file that this version cannot fully parse. */
@@ -261,10 +193,6 @@ public record LockFile(
                 : Optional.empty();
     }
 
-    private static boolean requiresLeaseLimit(Map<?, ?> fields) {
-        return fields.get("nodeSet") instanceof Map<?, ?> set && set.containsKey("limitedNodes");
-    }
-
     /**
      * The event that ends a new pod's low election priority. A pod starts with the priority {@code idle}, so that other
      * standbys get a Leader lock first, until this event shows that its application is able to work.
@@ -276,12 +204,7 @@ public record LockFile(
          * The pod has the priority {@code idle} until its containers have been ready once. This is for applications
          * behind a Service or a readiness gate, which do their work without ever requesting the lock.
          */
-        Ready;
-
-        /** Parses a constant's name. Returns empty for an unknown value, such as one from a later version. */
-        private static Optional<IdleUntil> parse(String name) {
-            return Stream.of(values()).filter(each -> each.name().equals(name)).findAny();
-        }
+        Ready
     }
 
     /**
@@ -308,41 +231,6 @@ public record LockFile(
 
         /** The default of {@link #startupTimeout}. */
         public static final Duration DEFAULT_STARTUP_TIMEOUT = Duration.ofMinutes(1);
-
-        private Map<String, Object> toJson() {
-            Map<String, Object> json = new LinkedHashMap<>();
-            json.put("path", path);
-            json.put("port", port);
-            json.put("period", period.toSeconds() + "s");
-            json.put("failureThreshold", failureThreshold);
-            if (!startupTimeout.equals(DEFAULT_STARTUP_TIMEOUT)) {
-                json.put("startupTimeout", DurationText.format(startupTimeout));
-            }
-            return json;
-        }
-
-        /**
-         * Parses a health check, and validates the ranges of its values. The constructor does not validate them,
-         * because the operator calls it for existing DistributedLocks, and must not fail on one with an invalid value.
-         */
-        private static AppHealth ofJson(JsonMap json) {
-            AppHealth read = new AppHealth(
-                    json.requiredString("path"),
-                    json.intOrDefault("port", 0),
-                    json.requiredDuration("period"),
-                    json.intOrDefault("failureThreshold", 0),
-                    json.optionalDuration("startupTimeout").orElse(DEFAULT_STARTUP_TIMEOUT));
-            if (!read.path.startsWith("/")) {
-                throw new IllegalArgumentException("appHealth.path is \"" + read.path + "\"; begin it with /");
-            }
-            if (read.port < 1 || read.port > 65_535) {
-                throw new IllegalArgumentException("appHealth.port is " + read.port + "; set 1 to 65535");
-            }
-            if (!read.period.isPositive() || read.failureThreshold < 1) {
-                throw new IllegalArgumentException("appHealth.period and failureThreshold must be above 0");
-            }
-            return read;
-        }
     }
 
     /**
@@ -376,51 +264,6 @@ public record LockFile(
         /** Returns a copy with these {@link #clusterIps}. */
         public Nodes withClusterIps(Map<String, String> ips) {
             return new Nodes(name, uid, maxLeaseDuration, durable, tls, functions, addresses, external, sharing, ips);
-        }
-
-        private Map<String, Object> toJson(boolean isLeaseLimitRequired) {
-            Map<String, Object> json = new LinkedHashMap<>();
-            json.put("name", name);
-            json.put("uid", uid);
-            json.put("maxLeaseDuration", DurationText.format(maxLeaseDuration));
-            json.put("durable", durable);
-            json.put("tls", tls);
-            json.put("functions", functions);
-            if (external) {
-                json.put("external", true);
-            }
-            // A set that several clusters share uses a different JSON key, which tells the sidecar to add its cluster
-            // to its pod's name. Otherwise it would mistake a pod of the same name in another cluster for itself.
-            json.put(sharing.isPresent() ? "sharedNodes" : "nodes", addresses);
-            if (isLeaseLimitRequired) {
-                json.put("nodes", List.of(NEEDS_NEWER_SIDECAR_PLACEHOLDER));
-                json.put("limitedNodes", addresses);
-            }
-            sharing.ifPresent(shared -> {
-                json.put("cluster", shared.cluster());
-                json.put("clusters", shared.clusters());
-            });
-            if (!clusterIps.isEmpty()) {
-                json.put("clusterIPs", new TreeMap<>(clusterIps));
-            }
-            return json;
-        }
-
-        private static Nodes ofJson(JsonMap json) {
-            boolean isShared = json.has("sharedNodes");
-            return new Nodes(
-                    json.requiredString("name"),
-                    json.requiredString("uid"),
-                    json.requiredDuration("maxLeaseDuration"),
-                    json.booleanOrFalse("durable"),
-                    json.booleanOrFalse("tls"),
-                    json.booleanOrFalse("functions"),
-                    json.stringList(isShared ? "sharedNodes" : json.has("limitedNodes") ? "limitedNodes" : "nodes"),
-                    json.booleanOrFalse("external"),
-                    isShared
-                            ? Optional.of(new Sharing(json.requiredString("cluster"), json.stringList("clusters")))
-                            : Optional.empty(),
-                    json.stringMap("clusterIPs"));
         }
     }
 }
