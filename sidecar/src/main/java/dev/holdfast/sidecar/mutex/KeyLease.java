@@ -18,8 +18,6 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -50,10 +48,7 @@ public final class KeyLease implements Grant {
      * How long a release waits for the observers to finish. The wait lets them notify the application that it has lost
      * the key before the next holder can acquire it.
      */
-    private static final Duration MAX_WAIT_FOR_OBSERVERS_BEFORE_RELEASE = Duration.ofSeconds(2);
-
-    /** A caller that has not disconnected within this time after a response is assumed to have read it. */
-    private static final Duration RESPONSE_READ_TIMEOUT = Duration.ofSeconds(5);
+    private static final Duration OBSERVER_TIMEOUT = Duration.ofSeconds(2);
 
     private final String id;
     private final String lockName;
@@ -71,29 +66,17 @@ public final class KeyLease implements Grant {
     private final List<Supplier<CompletableFuture<?>>> observers = new CopyOnWriteArrayList<>();
     private final CompletableFuture<Void> whenEnded = new CompletableFuture<>();
     private final CompletableFuture<Void> whenReleasedUnacknowledged = new CompletableFuture<>();
-    /** The number of responses about this key that the application may have read. */
-    private final AtomicInteger possiblyDeliveredResponseCount = new AtomicInteger();
+    private final KeyAcknowledgement acknowledgement;
 
     private volatile boolean isHeldByHoldfastRun;
     private Duration leaseDuration;
-    private Tick lastAcquiredOrRenewedByApplicationAt;
-    private Environment.@Nullable Timer renewalDeadlineTimer;
 
-    /**
-     * Fires {@link #RESPONSE_READ_TIMEOUT} after the last response, and then assumes that the caller has read it and
-     * knows that it holds the key.
-     */
-    private Environment.@Nullable Timer implicitAcknowledgementTimer;
+    /** When the application acquired or last renewed the key. The engine's renewals do not count. */
+    private Tick renewedAt;
 
+    private Environment.Timer renewalDeadlineTimer = () -> {};
     private Tick lastUsedAt;
     private boolean isAtRiskOfExpiry;
-
-    /**
-     * Whether the application is known to have learned that it holds this key. Always true for a key without
-     * {@code autoRenew}, which expires anyway unless the application renews it.
-     */
-    private boolean isAcknowledgedByCaller;
-
     private Optional<EndReason> handOverReason;
     private @Nullable EndReason endReason;
 
@@ -125,9 +108,9 @@ public final class KeyLease implements Grant {
         this.keyLeaseRegistry = keyLeaseRegistry;
         this.leaseDuration = state.leaseDuration();
         this.environment = keyLeaseRegistry.environment();
-        this.lastAcquiredOrRenewedByApplicationAt = state.renewedAt();
+        this.renewedAt = state.renewedAt();
         this.lastUsedAt = environment.now();
-        this.isAcknowledgedByCaller = state.isAcknowledgedByCaller();
+        this.acknowledgement = new KeyAcknowledgement(environment, state.isAcknowledgedByCaller());
         this.handOverReason = state.handOverReason();
     }
 
@@ -174,7 +157,7 @@ public final class KeyLease implements Grant {
 
     /** Whether more than the given time has passed since the application acquired or last renewed the key. */
     synchronized boolean isUnrenewedFor(Duration time) {
-        return environment.now().mostSince(lastAcquiredOrRenewedByApplicationAt) > time.toNanos();
+        return environment.now().mostSince(renewedAt) > time.toNanos();
     }
 
     /** The time since the last response about this key, or since this process resumed it. */
@@ -251,7 +234,7 @@ public final class KeyLease implements Grant {
 
     /** How long the key must still stay locked if it is released now; zero or less if it need not. */
     private synchronized Duration remainingMinimumPin() {
-        long passed = environment.now().leastSince(lastAcquiredOrRenewedByApplicationAt);
+        long passed = environment.now().leastSince(renewedAt);
         return options.pinAtLeast().orElse(Duration.ZERO).minusNanos(passed);
     }
 
@@ -329,7 +312,7 @@ public final class KeyLease implements Grant {
     }
 
     private synchronized void restartRenewalDeadline() {
-        lastAcquiredOrRenewedByApplicationAt = environment.now();
+        renewedAt = environment.now();
         saveResumeState();
         scheduleRenewalDeadline();
     }
@@ -356,33 +339,14 @@ public final class KeyLease implements Grant {
     }
 
     @Override
-    public Runnable trackResponseDelivery() {
-        possiblyDeliveredResponseCount.incrementAndGet();
-        AtomicBoolean isUnread = new AtomicBoolean();
-        scheduleImplicitAcknowledgement(isUnread);
-        return () -> {
-            if (!isUnread.getAndSet(true) && possiblyDeliveredResponseCount.decrementAndGet() == 0) {
-                releaseUnacknowledged();
-            }
-        };
-    }
-
-    private synchronized void scheduleImplicitAcknowledgement(AtomicBoolean isUnread) {
-        if (!isAcknowledgedByCaller && endReason == null) {
-            cancel(implicitAcknowledgementTimer);
-            implicitAcknowledgementTimer = environment.after(RESPONSE_READ_TIMEOUT.toNanos(), () -> {
-                if (!isUnread.get()) {
-                    markAcknowledgedByCaller();
-                }
-            });
-        }
+    public synchronized Runnable trackResponseDelivery() {
+        return acknowledgement.trackResponse(this::markAcknowledgedByCaller, this::releaseUnacknowledged);
     }
 
     @Override
     public synchronized void markAcknowledgedByCaller() {
-        if (!isAcknowledgedByCaller) {
-            isAcknowledgedByCaller = true;
-            cancel(implicitAcknowledgementTimer);
+        if (!acknowledgement.isAcknowledged()) {
+            acknowledgement.acknowledge();
             saveResumeState();
         }
     }
@@ -395,8 +359,8 @@ public final class KeyLease implements Grant {
                             caller,
                             acquiredAt,
                             leaseDuration,
-                            lastAcquiredOrRenewedByApplicationAt,
-                            isAcknowledgedByCaller,
+                            renewedAt,
+                            acknowledgement.isAcknowledged(),
                             handOverReason,
                             group)
                     .serialize());
@@ -405,39 +369,19 @@ public final class KeyLease implements Grant {
 
     /** Continues a lease that the previous sidecar process saved, or starts its hand-over if it cannot continue. */
     void resume() {
-        possiblyDeliveredResponseCount
-                .incrementAndGet(); // The application may have read a response of the previous process.
         Optional<EndReason> reason;
         synchronized (this) {
+            acknowledgement.onResumed();
             reason = caller.kind() == Caller.Kind.STREAM ? Optional.of(EndReason.RESTARTED) : handOverReason;
         }
-        reason.ifPresentOrElse(this::handOver, this::scheduleHandOverIfCallerSendsNoRequest);
+        reason.ifPresentOrElse(this::handOver, this::awaitCaller);
     }
 
-    /**
-     * After a sidecar restart, schedules the release of a key whose caller may never have received the acquire
-     * response. Without this timer, a key that nobody knows about would be renewed forever.
-     *
-     * <p>The key is kept if the caller sends a request for it within one lease duration. A caller that really uses the
-     * key must do so, because no response guarantees the key for longer.
-     */
-    private synchronized void scheduleHandOverIfCallerSendsNoRequest() {
-        if (!isAcknowledgedByCaller && endReason == null) {
-            environment.after(leaseDuration.toNanos(), () -> {
-                // The caller has retried its acquire request since the restart. It may not read that response either,
-                // so check again after another lease duration.
-                if (possiblyDeliveredResponseCount.get() > 1) {
-                    scheduleHandOverIfCallerSendsNoRequest();
-                } else if (!isAcknowledgedByCaller()) {
-                    whenReleasedUnacknowledged.complete(null);
-                    handOver(EndReason.RESTARTED);
-                }
-            });
-        }
-    }
-
-    private synchronized boolean isAcknowledgedByCaller() {
-        return isAcknowledgedByCaller;
+    private synchronized void awaitCaller() {
+        acknowledgement.awaitCaller(leaseDuration, this::awaitCaller, () -> {
+            whenReleasedUnacknowledged.complete(null);
+            handOver(EndReason.RESTARTED);
+        });
     }
 
     @Override
@@ -521,8 +465,8 @@ public final class KeyLease implements Grant {
                 lease.stopSaving();
             }
             endReason = actualReason;
-            cancel(renewalDeadlineTimer);
-            cancel(implicitAcknowledgementTimer);
+            renewalDeadlineTimer.cancel();
+            acknowledgement.onKeyEnded();
         }
         keyLeaseRegistry.onKeyEnded(this, actualReason);
         whenEnded.complete(null);
@@ -551,15 +495,9 @@ public final class KeyLease implements Grant {
      */
     synchronized void scheduleRenewalDeadline() {
         if (!options.autoRenew() && endReason == null) {
-            cancel(renewalDeadlineTimer);
+            renewalDeadlineTimer.cancel();
             renewalDeadlineTimer =
                     environment.after(Math.max(1, timeUntilRenewalDeadline().toNanos()), this::onRenewalDeadline);
-        }
-    }
-
-    private static void cancel(Environment.@Nullable Timer timer) {
-        if (timer != null) {
-            timer.cancel();
         }
     }
 
@@ -578,7 +516,7 @@ public final class KeyLease implements Grant {
     }
 
     private Duration timeUntilRenewalDeadline() {
-        long passed = environment.now().mostSince(lastAcquiredOrRenewedByApplicationAt);
+        long passed = environment.now().mostSince(renewedAt);
         return options.autoRenew()
                 ? Duration.ofNanos(Long.MAX_VALUE)
                 : Duration.ofNanos(Math.max(0, leaseDuration.toNanos() - passed));
@@ -611,7 +549,7 @@ public final class KeyLease implements Grant {
             return CompletableFuture.completedFuture(null);
         }
         return CompletableFuture.allOf(observers.stream().map(Supplier::get).toArray(CompletableFuture[]::new))
-                .orTimeout(MAX_WAIT_FOR_OBSERVERS_BEFORE_RELEASE.toMillis(), TimeUnit.MILLISECONDS)
+                .orTimeout(OBSERVER_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)
                 .handle((_, _) -> null);
     }
 
