@@ -1,7 +1,6 @@
 package dev.holdfast.redlock.internal.shards;
 
 import static java.util.concurrent.TimeUnit.MICROSECONDS;
-import static java.util.concurrent.TimeUnit.MILLISECONDS;
 
 import dev.holdfast.redlock.Environment;
 import dev.holdfast.redlock.Tick;
@@ -50,6 +49,7 @@ final class ShardMembership {
 
     private final Environment environment;
     private final Roster roster;
+    private final ShardCountGuard countGuard;
     private final Supplier<Duration> leaseDuration;
     private final Runnable onParticipationChanged;
     private final ShardDemand shardDemand = new ShardDemand();
@@ -83,34 +83,6 @@ final class ShardMembership {
     /** Whether Redis nodes may hold an entry of this pod that it has not withdrawn yet. */
     private boolean mayHaveEntryInRedis;
 
-    /**
-     * When this process last saw a roster entry that its predecessor in this pod wrote before a restart; null if it
-     * never did. For a while after that time, the application may still be working on shards, under a validity that the
-     * predecessor granted.
-     */
-    private @Nullable Tick entryFromBeforeRestartSeenAt;
-
-    private long previousProcessLeaseMillis;
-
-    /**
-     * The longest shard lease that this pod may accept, derived from the TTL of its roster entry in Redis, which must
-     * outlast the lease. The limit drops as soon as an entry with a shorter TTL is sent, but rises only once a quorum
-     * has stored an entry with a longer TTL.
-     */
-    private long maxLeaseCoveredByRosterEntryMillis;
-
-    /**
-     * The send time of the last write that renewed this pod's membership on a quorum of Redis nodes; null if the pod
-     * has not joined, or has left.
-     */
-    private @Nullable Tick membershipRenewedAt;
-
-    /**
-     * When this pod sent the last successful write of its roster entry, including writes that mark it as leaving. Until
-     * that entry expires, pods with a different shard count cannot join.
-     */
-    private @Nullable Tick entryWrittenAt;
-
     private @Nullable Tick lastRosterPollAt;
     private boolean isPollInFlight;
     private boolean needsEarlyPoll;
@@ -134,6 +106,7 @@ final class ShardMembership {
         this.startedAt = environment.now();
         this.environment = environment;
         this.roster = roster;
+        this.countGuard = new ShardCountGuard(environment);
         this.leaseDuration = leaseDuration;
         this.onParticipationChanged = onParticipationChanged;
         this.ownEntry = new RosterEntry(
@@ -256,7 +229,7 @@ final class ShardMembership {
             ownEntry = ownEntry.asGone(elections.size());
             otherMembers = List.of();
             mayJoinRoster = false;
-            membershipRenewedAt = null;
+            countGuard.endMembership();
             shardDemand.setPaused(isSuspended);
         }
     }
@@ -315,8 +288,8 @@ final class ShardMembership {
     synchronized boolean tryAcceptAcquiredShard(InternalLease acquired) {
         Tick now = environment.now();
         requestEarlyPoll();
-        boolean mayBegin = isMembershipValid(now)
-                && acquired.leaseDuration().toMillis() <= maxLeaseCoveredByRosterEntryMillis
+        boolean mayBegin = countGuard.isMembershipValid(now)
+                && countGuard.coversNewLease(acquired.leaseDuration())
                 && isParticipating(now)
                 && shardDemand.acceptsShards();
         if (mayBegin && planExecutor != null) {
@@ -330,14 +303,7 @@ final class ShardMembership {
      * the extended validity.
      */
     synchronized boolean mayExtendValidityInHandOver(InternalLease shardLease) {
-        return entryWrittenAt != null
-                && environment.now().mostSince(entryWrittenAt)
-                        < shardLease.leaseDuration().toNanos();
-    }
-
-    private boolean isMembershipValid(Tick now) {
-        return membershipRenewedAt != null
-                && now.mostSince(membershipRenewedAt) < MILLISECONDS.toNanos(maxLeaseCoveredByRosterEntryMillis);
+        return countGuard.coversExtension(shardLease.leaseDuration());
     }
 
     private boolean isParticipating(Tick now) {
@@ -364,9 +330,9 @@ final class ShardMembership {
      * the entry but still renew leases. Without the entry, a pod with a different shard count could start working.
      */
     private boolean isRosterEntryRenewalOverdue(Tick now) {
-        return membershipRenewedAt == null
+        return !countGuard.hasJoined()
                 ? now.mostSince(startedAt) >= leaseDuration.get().toNanos()
-                : !isMembershipValid(now);
+                : !countGuard.isMembershipValid(now);
     }
 
     private synchronized void requestEarlyPoll() {
@@ -431,7 +397,7 @@ final class ShardMembership {
         if (!isParticipating(now)) {
             participation = new Participation.Absent();
             mayJoinRoster = false;
-            membershipRenewedAt = null;
+            countGuard.endMembership();
             if (!mayHaveEntryInRedis
                     && !executor.holdsAnyShard()
                     && (shardDemand.isStopped() || !shardDemand.hasResigned())) {
@@ -443,8 +409,7 @@ final class ShardMembership {
         }
         updateOwnEntry(executor);
         mayHaveEntryInRedis |= ownEntry.isMember();
-        maxLeaseCoveredByRosterEntryMillis =
-                Math.min(maxLeaseCoveredByRosterEntryMillis, ownEntry.maxSafeLeaseMillis());
+        countGuard.onEntrySent(ownEntry);
         isPollInFlight = true;
         lastRosterPollAt = now;
         String text = mayHaveEntryInRedis ? ownEntry.toText() : "";
@@ -459,23 +424,13 @@ final class ShardMembership {
             }
         };
         return () -> roster.register(text, entryTtl, onRead, () -> {
-            onEntryStoredByPartlyQuarantinedQuorum(writtenState, now);
+            onQuarantinedWrite(writtenState, now);
             onRead.accept(Optional.empty());
         });
     }
 
-    /**
-     * Handles a write of this pod's roster entry that reached a quorum only by counting quarantined Redis nodes, which
-     * may have lost data. Such a write cannot make this pod a member, because those nodes may have lost the entry of a
-     * pod with a different shard count. It does renew a membership that is still valid, because this pod's entry has
-     * kept such pods from joining so far.
-     */
-    private synchronized void onEntryStoredByPartlyQuarantinedQuorum(MemberState writtenState, Tick sent) {
-        if ((writtenState == MemberState.TAKES || writtenState == MemberState.FULL)
-                && isMembershipValid(environment.now())) {
-            membershipRenewedAt = sent;
-            entryWrittenAt = sent;
-        }
+    private synchronized void onQuarantinedWrite(MemberState writtenState, Tick sent) {
+        countGuard.onQuarantinedWrite(writtenState, sent);
     }
 
     private void updateOwnEntry(ShardPlanExecutor executor) {
@@ -488,8 +443,7 @@ final class ShardMembership {
         long maxLeaseMillis = memberState == MemberState.GONE
                 ? 0
                 : Math.max(leaseDuration.get().toMillis(), executor.maxHeldLeaseMillis());
-        long gracePeriodMillis =
-                2 * Math.max(maxLeaseMillis, mayPreviousProcessStillHoldShards() ? previousProcessLeaseMillis : 0);
+        long gracePeriodMillis = countGuard.gracePeriodMillis(maxLeaseMillis);
         RosterEntry updated = new RosterEntry(
                 ownEntry.pod(),
                 ownEntry.kubernetesNodeHash(),
@@ -503,12 +457,6 @@ final class ShardMembership {
                 roundRobinOffset,
                 isWorkFailing);
         ownEntry = updated.equals(ownEntry) ? ownEntry : updated.withNextSequence();
-    }
-
-    private boolean mayPreviousProcessStillHoldShards() {
-        return entryFromBeforeRestartSeenAt != null
-                && environment.now().leastSince(entryFromBeforeRestartSeenAt)
-                        < MILLISECONDS.toNanos(previousProcessLeaseMillis);
     }
 
     private synchronized void onPollCompleted(
@@ -526,29 +474,29 @@ final class ShardMembership {
     private void onRosterEntries(
             ShardPlanExecutor executor, List<RosterEntry> entries, MemberState writtenState, Tick sent) {
         Tick now = environment.now();
+        countGuard.detectPreviousProcess(entries, ownEntry, now);
         updateOtherMembers(entries, now);
         Optional<RosterEntry> mismatchedEntry = entries.stream()
                 .filter(entry -> entry.shardCount() != ownEntry.shardCount() && entry.mayBeWorkingOnShard())
                 .findFirst();
         if (writtenState != MemberState.GONE && mismatchedEntry.isEmpty()) {
-            entryWrittenAt = sent;
+            countGuard.onEntryWritten(sent);
         }
         if (!isParticipating(now)) {
             giveUpUnwantedShards(executor, now);
-        } else if (mismatchedEntry.isPresent() && !isMembershipValid(now)) {
+        } else if (mismatchedEntry.isPresent() && !countGuard.isMembershipValid(now)) {
             participation = new Participation.OtherCount(
                     mismatchedEntry.get().pod(), mismatchedEntry.get().shardCount());
             needsEarlyPoll |= mayJoinRoster;
             mayJoinRoster = false;
-            membershipRenewedAt = null;
+            countGuard.endMembership();
             executor.handOverAll(otherMembers, Reason.HANDED_OVER);
         } else if (writtenState == MemberState.TAKES || writtenState == MemberState.FULL) {
-            if (membershipRenewedAt == null) {
+            if (!countGuard.hasJoined()) {
                 membersChangedAt = now;
             }
             participation = new Participation.Enlisted();
-            membershipRenewedAt = sent;
-            maxLeaseCoveredByRosterEntryMillis = ownEntry.maxSafeLeaseMillis();
+            countGuard.renewMembership(ownEntry, sent);
             applyPlan(executor, now);
         } else {
             mayJoinRoster = true;
@@ -558,12 +506,6 @@ final class ShardMembership {
     }
 
     private void updateOtherMembers(List<RosterEntry> entries, Tick now) {
-        for (RosterEntry entry : entries) {
-            if (ownEntry.joinedAtMicros() == 0 && entry.pod().equals(ownEntry.pod()) && entry.mayBeWorkingOnShard()) {
-                entryFromBeforeRestartSeenAt = now;
-                previousProcessLeaseMillis = entry.maxSafeLeaseMillis();
-            }
-        }
         List<RosterEntry> members = entries.stream()
                 .filter(entry -> entry.isMember()
                         && entry.shardCount() == ownEntry.shardCount()
