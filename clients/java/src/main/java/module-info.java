@@ -1,5 +1,5 @@
 /* Keys, leadership and shards from the Holdfast sidecar of a pod. */
-open module holdfast.client {
+module holdfast.client {
     requires java.net.http;
     requires static org.jspecify;
 

@@ -1,5 +1,5 @@
 /* A DataSource that checks fencing tokens. */
-open module holdfast.jdbc {
+module holdfast.jdbc {
     requires transitive holdfast.client;
     requires transitive java.sql;
     requires static org.jspecify;

@@ -1,5 +1,5 @@
 /* A lock provider for ShedLock. */
-open module holdfast.shedlock {
+module holdfast.shedlock {
     requires transitive holdfast.client;
     requires transitive net.javacrumbs.shedlock.core;
     requires static org.jspecify;

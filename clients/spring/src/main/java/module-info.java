@@ -1,11 +1,11 @@
 /*
  * The starter for Spring Boot.
  *
- * The module is open, because Spring creates its beans by reflection. It transitively requires Holdfast's modules and
- * one of Spring's automatic modules, so that an application that requires only the starter can read all of them.
+ * The module transitively requires Holdfast's modules and one of Spring's automatic modules, so that an application
+ * that requires only the starter can read all of them.
  */
 @SuppressWarnings("requires-transitive-automatic")
-open module holdfast.spring.boot.starter {
+module holdfast.spring.boot.starter {
     requires transitive holdfast.client;
     requires transitive holdfast.jdbc;
     requires transitive spring.boot.autoconfigure;
@@ -28,4 +28,8 @@ open module holdfast.spring.boot.starter {
     requires static spring.tx;
 
     exports dev.holdfast.spring;
+
+    // Spring calls the package-private constructors and bean methods by reflection.
+    opens dev.holdfast.spring to
+            spring.core;
 }

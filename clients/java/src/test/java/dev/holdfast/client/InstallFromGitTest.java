@@ -97,8 +97,9 @@ class InstallFromGitTest {
     void clientWorksOnTheModulePath() throws Exception {
         runModular("client", """
                 dev.holdfast.client.Holdfast.connect(java.net.URI.create("http://127.0.0.1:PORT")).close();
-                // Frameworks could do this while the module was automatic.
-                dev.holdfast.client.Lease.class.getDeclaredFields()[0].setAccessible(true);
+                if (dev.holdfast.client.Lease.class.getDeclaredFields()[0].trySetAccessible()) {
+                    throw new AssertionError("the module is open");
+                }
                 """.replace("PORT", Integer.toString(FreePorts.pair())));
     }
 
