@@ -657,6 +657,34 @@ spec:
                   \ Only in mode Shards."
                 format: "int64"
                 type: "integer"
+              successors:
+                description: "The standbys of this cluster, in the order in which\
+                  \ the operator would choose them for a hand-over. Only in mode Leader,\
+                  \ and absent during a pause."
+                items:
+                  properties:
+                    cause:
+                      description: "Why the lock would move on: UNREADY, CORDON, ROLLOUT\
+                        \ or PREFERENCE."
+                      maxLength: 317
+                      type: "string"
+                    movesTo:
+                      description: "The pod to which the operator would move the lock\
+                        \ on. Absent if the lock would stay."
+                      maxLength: 317
+                      type: "string"
+                    place:
+                      description: "1 for the best pods, and the same for equally\
+                        \ good ones. Absent if the pod cannot take over."
+                      format: "int64"
+                      type: "integer"
+                    pod:
+                      description: "The standby's pod."
+                      maxLength: 317
+                      type: "string"
+                  type: "object"
+                maxItems: 10
+                type: "array"
               transitions:
                 description: "How many times the lock, or one of its shards, has been\
                   \ acquired by any pod."

@@ -32,52 +32,46 @@ func (f *mockAPIServer) expectSuccessor(pod string) {
 	f.expectCalls("patch", resignAnnotationPatch("pay-a", `"1798800000000001 `+pod+`"`))
 }
 
-func cordonedNodeList(node string) object { return listOf(object{"metadata": object{"name": node}}) }
-
-// withController gives a pod a controller, and the labels of a template.
-func withController(pod object, kind, name, hash string) object {
-	pod = withJSONReplacements(pod, `"labels":{`, `"labels":{"pod-template-hash":"`+hash+`","controller-revision-hash":"`+hash+`",`)
-	pod["metadata"].(object)["ownerReferences"] = []object{{"kind": kind, "name": name, "controller": true}}
-	return pod
+// withSuccessors returns the lock with these entries in status.successors, as of its current spec.
+func withSuccessors(lock object, entries string) object {
+	return withJSONReplacements(lock, `"status":{`, `"status":{"observedGeneration":2,"successors":[`+entries+`],`)
 }
 
-func TestHandOverChoosesAsTheOperatorDoes(t *testing.T) {
-	_, pods := loadExample(t, rankedExample)
-	newMock(t, rankedExample).expectSuccessor("pay-c")
-	newMock(t, rankedExample).on("list nodes*", cordonedNodeList("node-c")).expectSuccessor("pay-b")
-
-	replicaSet := func(name, revision string) object {
-		return object{"metadata": object{"namespace": "shop", "name": name, "annotations": object{"deployment.kubernetes.io/revision": revision}}}
-	}
-	rollout := func() *mockAPIServer {
-		return newMock(t, rankedExample).on("list replicasets*", listOf(replicaSet("pay-x", "9"), replicaSet("pay-y", "10"))).
-			on("list pods*", listOf(pods[0], withController(pods[1], "ReplicaSet", "pay-y", "y"), withController(pods[2], "ReplicaSet", "pay-x", "x")))
-	}
-	rollout().expectSuccessor("pay-b")
-	rollout().on("list nodes*", cordonedNodeList("node-b")).expectSuccessor("pay-c")
-	rollout().on("list replicasets*", forbidden).expectSuccessor("pay-c")
-
-	set := object{"metadata": object{"namespace": "shop", "name": "pay"}, "status": object{"updateRevision": "y"}}
-	newMock(t, rankedExample).on("list statefulsets*", listOf(set)).
-		on("list pods*", listOf(pods[0], withController(pods[1], "StatefulSet", "pay", "y"), withController(pods[2], "StatefulSet", "pay", "x"))).expectSuccessor("pay-b")
-
-	starting := withJSONReplacements(pods[2], "ContainersReady", "Initialized")
-	newMock(t, rankedExample).on("list nodes*", cordonedNodeList("node-b")).on("list pods*", listOf(pods[0], pods[1], starting)).expectSuccessor("pay-b")
+func withChangedSpec(lock object) object {
+	return withJSONReplacements(lock, `"generation":2`, `"generation":3`)
 }
 
-func TestHandOverToAnUnreadyPodSaysWhetherTheLockStays(t *testing.T) {
-	lock, pods := loadExample(t, healthyExample)
-	// The first pod is pay-c.
-	pods[0] = withJSONReplacements(pods[0], `"status":"True","type":"ContainersReady"`, `"status":"False","type":"ContainersReady"`)
-	withSpec := func(fields string) *mockAPIServer {
-		return newMock(t, healthyExample).on("patch*", object{}).on("list pods*", listOf(pods...), podsAfterHandOver(pods, "pay-c")).
-			on("list distributedlocks*", listOf(withJSONReplacements(lock, `"spec":{`, `"spec":{`+fields))).
-			on("get distributedlocks shop/pay", withJSONReplacements(lock, "pay-a", "pay-c"))
+func withUnreadyContainers(pod object) object {
+	return withJSONReplacements(pod, `"status":"True","type":"ContainersReady"`, `"status":"False","type":"ContainersReady"`)
+}
+
+func TestHandOverChoosesInTheOperatorsOrderAmongPodsThatCanWork(t *testing.T) {
+	lock, pods := loadExample(t, rankedExample)
+	cFirst := withSuccessors(lock, `{"pod":"pay-c","place":1},{"pod":"pay-b","place":2}`)
+	for name, test := range map[string]struct {
+		lock object
+		pods []object
+		want string
+	}{
+		"the first":                      {cFirst, pods, "pay-c"},
+		"the first, despite spec.prefer": {withSuccessors(lock, `{"pod":"pay-b","place":1},{"pod":"pay-c","place":2}`), pods, "pay-b"},
+		"among equals, one on another Kubernetes node": {
+			withSuccessors(lock, `{"pod":"pay-b","place":1},{"pod":"pay-c","place":1}`), withJSONReplacements(pods, "node-b", "node-a"), "pay-c",
+		},
+		"a listed pod before others":        {withSuccessors(lock, `{"pod":"pay-c","place":9}`), pods, "pay-c"},
+		"a pod without a place comes last":  {withSuccessors(lock, `{"pod":"pay-c","place":1},{"pod":"pay-b"}`), pods, "pay-c"},
+		"no list, and so no order":          {lock, pods, "pay-b"},
+		"the list is about an earlier spec": {withChangedSpec(cFirst), pods, "pay-b"},
+		"the first is gone":                 {cFirst, pods[:2], "pay-b"},
+		"the first is no longer ready":      {cFirst, []object{pods[0], pods[1], withUnreadyContainers(pods[2])}, "pay-b"},
+		"the first no longer campaigns":     {cFirst, []object{pods[0], pods[1], withJSONReplacements(pods[2], "Campaigning", "NoQuorum")}, "pay-b"},
+		"the first holds by now":            {withSuccessors(lock, `{"pod":"pay-a","place":1},{"pod":"pay-c","place":2}`), pods, "pay-c"},
+		"the only standby has recovered":    {withSuccessors(lock, `{"pod":"pay-b"}`), pods[:2], "pay-b"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			newMock(t, rankedExample).on("list distributedlocks*", listOf(test.lock)).on("list pods*", listOf(test.pods...)).expectSuccessor(test.want)
+		})
 	}
-	withSpec(`"exposure":{"service":{}},`).expectContains("hand-over pay pay-c", 0,
-		"!! The containers of pay-c are not ready. Unless they become ready, the operator moves the lock on, to a pod such as pay-b.")
-	withSpec(`"exposure":{"service":{}},"keepIdleHolder":true,`).expectContains("hand-over pay pay-c", 0,
-		"!! The containers of pay-c are not ready, so the operator would not choose it.")
 }
 
 func TestHandOverWarnsIfTheOperatorWillUndoIt(t *testing.T) {
@@ -86,21 +80,52 @@ func TestHandOverWarnsIfTheOperatorWillUndoIt(t *testing.T) {
 		holds = "pay-c holds pay with token 1798800000000009, after 0 s.\n"
 	)
 	lock, pods := loadExample(t, rankedExample)
-	prepared := func() *mockAPIServer {
-		return newMock(t, rankedExample).on("patch*", object{}).on("list pods*", listOf(pods...), podsAfterHandOver(pods, "pay-c")).
-			on("get distributedlocks shop/pay", withJSONReplacements(lock, "pay-a", "pay-c"))
+	moves := func(to, cause string) object {
+		return withSuccessors(lock, `{"pod":"pay-c","movesTo":"`+to+`","cause":"`+cause+`"}`)
 	}
-	prepared().expectExactOutput("hand-over pay pay-c", 0, asks+
-		"!! pay-c has rank 1, so the operator moves the lock back after 5 minutes, to a pod such as pay-a with rank 0. To keep it there, change spec.prefer.\n"+holds)
-	prepared().on("list nodes*", cordonedNodeList("node-c")).expectExactOutput("hand-over pay pay-c", 0, asks+
-		"!! pay-c runs on node-c, and the operator hands locks over from a cordoned Kubernetes node.\n"+holds)
-	prepared().on("list nodes*", cordonedNodeList("node-a")).expectExactOutput("hand-over pay pay-c", 0, asks+holds)
+	unready := []object{pods[0], pods[1], withUnreadyContainers(pods[2])}
+	reporting := func(b, c string) []object {
+		report := func(pod object, flag string) object {
+			return withJSONReplacements(pod, `"reason":"Campaigning"`, `"reason":"Campaigning","message":"`+flag+`, follows"`)
+		}
+		return []object{pods[0], report(pods[1], b), report(pods[2], c)}
+	}
+	for name, test := range map[string]struct {
+		lock    object
+		pods    []object
+		warning string
+	}{
+		"prefer": {moves("pay-a", "PREFERENCE"), pods,
+			"!! pay-c has rank 1, so the operator moves the lock back after 5 minutes, to a pod such as pay-a with rank 0. To keep it there, change spec.prefer.\n"},
+		"cordon":  {moves("pay-a", "CORDON"), pods, "!! pay-c runs on node-c, and the operator hands locks over from a cordoned Kubernetes node.\n"},
+		"rollout": {moves("pay-b", "ROLLOUT"), pods, "!! pay-c has an old revision, so the operator moves the lock on, to a pod such as pay-b.\n"},
+		"unready": {moves("pay-b", "UNREADY"), unready,
+			"!! The containers of pay-c are not ready. Unless they become ready, the operator moves the lock on, to a pod such as pay-b.\n"},
+		"unready, without a list": {lock, unready, "!! The containers of pay-c are not ready, so the operator would not choose it.\n"},
+		"failing, without a list": {lock, reporting("asking", "failing"), "!! The containers of pay-c are not ready, so the operator would not choose it.\n"},
+		"idle, without a list": {lock, reporting("asking", "never asked"),
+			"!! pay-c is idle: its application has never asked for the lock, so it hands over to a pod that waits.\n"},
+		"idle, but no pod asks":             {lock, reporting("never asked", "never asked"), ""},
+		"idle, with keepIdleHolder":         {withJSONReplacements(lock, `"spec":{`, `"spec":{"keepIdleHolder":true,`), reporting("asking", "never asked"), ""},
+		"the lock stays":                    {withSuccessors(lock, `{"pod":"pay-c","place":1}`), pods, ""},
+		"no list, and so no prediction":     {lock, pods, ""},
+		"the list is about an earlier spec": {withChangedSpec(moves("pay-a", "PREFERENCE")), pods, ""},
+		"the better pod is gone":            {moves("pay-x", "ROLLOUT"), pods, ""},
+		"the better pod is no longer ready": {moves("pay-b", "ROLLOUT"), []object{pods[0], withUnreadyContainers(pods[1]), pods[2]}, ""},
+		"the pod is ready by now":           {moves("pay-b", "UNREADY"), pods, ""},
+		"a cause of a later operator":       {moves("pay-b", "ECLIPSE"), pods, ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			mockHandOverToC(t, test.lock, test.pods).expectExactOutput("hand-over pay pay-c", 0, asks+test.warning+holds)
+		})
+	}
 
-	pods[0] = withController(withJSONReplacements(pods[0], `"annotations":{`, `"annotations":{"holdfast.dev/on-lost":"Stop",`), "Job", "pay", "")
-	prepared().expectContains("hand-over pay pay-c", 0, "!! pay-a has holdfast.dev/on-lost: Stop, so it fails when it hands over")
+	pods[0] = withJSONReplacements(pods[0], `"annotations":{`, `"annotations":{"holdfast.dev/on-lost":"Stop",`)
+	pods[0]["metadata"].(object)["ownerReferences"] = []object{{"kind": "Job", "name": "pay", "controller": true}}
+	mockHandOverToC(t, lock, pods).expectContains("hand-over pay pay-c", 0, "!! pay-a has holdfast.dev/on-lost: Stop, so it fails when it hands over")
+}
 
-	pods[1], pods[2] = withController(pods[1], "StatefulSet", "pay", "y"), withController(pods[2], "StatefulSet", "pay", "x")
-	set := object{"metadata": object{"namespace": "shop", "name": "pay"}, "status": object{"updateRevision": "y"}}
-	prepared().on("list statefulsets*", listOf(set)).on("list distributedlocks*", listOf(withJSONReplacements(lock, `"spec":{`, `"spec":{"exposure":{"service":{}},`))).
-		expectContains("hand-over pay pay-c", 0, "!! pay-c has an old revision, so the operator moves the lock on, to a pod such as pay-b.")
+func mockHandOverToC(t *testing.T, lock object, pods []object) *mockAPIServer {
+	return newMock(t, rankedExample).on("patch*", object{}).on("list pods*", listOf(pods...), podsAfterHandOver(pods, "pay-c")).
+		on("list distributedlocks*", listOf(lock)).on("get distributedlocks shop/pay", withJSONReplacements(lock, "pay-a", "pay-c"))
 }

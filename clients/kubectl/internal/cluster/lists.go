@@ -93,10 +93,8 @@ func (a API) WarningEvents(scope Scope) ([]ObjectEvent, error) {
 }
 
 // Namespaces returns the names of all namespaces, or nil if they cannot be listed.
-func (a API) Namespaces() []string { return a.listClusterScopedNames("namespaces", "") }
-
-func (a API) listClusterScopedNames(resource, fields string) (names []string) {
-	objects, _ := list[struct{ Metadata Metadata }](a, coreAPIPath, clusterWideScope, resource, listOptions{fields: fields, onlyMetadata: true})
+func (a API) Namespaces() (names []string) {
+	objects, _ := list[struct{ Metadata Metadata }](a, coreAPIPath, clusterWideScope, "namespaces", listOptions{onlyMetadata: true})
 	for _, object := range objects {
 		names = append(names, object.Metadata.Name)
 	}

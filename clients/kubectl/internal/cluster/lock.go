@@ -1,6 +1,8 @@
 package cluster
 
 import (
+	"cmp"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -41,8 +43,41 @@ type Lock struct {
 		Clusters []ClusterStatus
 		HandOver struct{ Request string }
 		// DegradedPods names the pods that the Degraded condition is about.
-		DegradedPods []string
+		DegradedPods       []string
+		Successors         []Successor
+		ObservedGeneration int64
 	}
+}
+
+// A Successor is the operator's opinion of a standby. The last release's operator publishes none.
+type Successor struct {
+	Pod string
+	// Place is 1 for the best pods, and the same for equally good ones.
+	Place int
+	// MovesTo is the pod to which the operator would move the lock on, and Cause is why.
+	MovesTo string
+	Cause   HandOverCause
+}
+
+// HandOverCause is the name of a constant of the operator's Java enum HandoverCause.
+type HandOverCause string
+
+const (
+	CauseUnready    HandOverCause = "UNREADY"
+	CauseCordon     HandOverCause = "CORDON"
+	CauseRollout    HandOverCause = "ROLLOUT"
+	CausePreference HandOverCause = "PREFERENCE"
+)
+
+// Successor returns the pod's entry in status.successors, or an empty one if that status is about an earlier spec. A
+// pod without a place comes last.
+func (l Lock) Successor(pod string) (entry Successor) {
+	i := slices.IndexFunc(l.Status.Successors, func(s Successor) bool { return s.Pod == pod })
+	if i >= 0 && l.Status.ObservedGeneration >= l.Metadata.Generation {
+		entry = l.Status.Successors[i]
+	}
+	entry.Place = cmp.Or(entry.Place, math.MaxInt)
+	return entry
 }
 
 // Service is the spec of the Kubernetes Service that routes traffic to a lock's holders.

@@ -217,6 +217,15 @@ func (p Pod) Workload() OwnerReference {
 	return cmp.Or(owner, OwnerReference{Kind: "Pod", Name: p.Metadata.Name})
 }
 
+func (p Pod) controllerRef() OwnerReference {
+	for _, owner := range p.Metadata.OwnerReferences {
+		if owner.Controller {
+			return owner
+		}
+	}
+	return OwnerReference{}
+}
+
 // Condition returns the pod's condition of this type, or the zero value.
 func (p Pod) Condition(conditionType string) Condition {
 	return findCondition(p.Status.Conditions, conditionType)

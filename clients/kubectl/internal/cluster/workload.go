@@ -16,7 +16,6 @@ type Workload struct {
 	}
 	Status struct {
 		Replicas, CurrentNumberScheduled, DesiredNumberScheduled, Active int
-		UpdateRevision                                                   string
 		Conditions                                                       []Condition
 	}
 }

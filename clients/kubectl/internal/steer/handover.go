@@ -30,9 +30,9 @@ func NewHandOverCommand(session *cli.Session) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "hand-over (LOCK [POD] | -l SELECTOR)",
 		Short: "Move a lock to another pod or cluster",
-		Long: `Asks the holder to hand the lock over to POD, and returns when that pod holds it. Without POD, it chooses in the
-operator's order: ready, not on a cordoned Kubernetes node, of the newest revision, best by spec.prefer. Among equals, it
-takes one on another Kubernetes node. You need the right to patch pods.`,
+		Long: `Asks the holder to hand the lock over to POD, and returns when that pod holds it. Without POD, it chooses a
+ready pod, in the order that the operator publishes in status.successors: not on a cordoned Kubernetes node, of the newest
+revision, best by spec.prefer. Among equals, it takes one on another Kubernetes node. You need the right to patch pods.`,
 		ValidArgsFunction: session.CompletionFunc(c.complete),
 	}
 	flags, selector := command.Flags(), cli.AddSelectorFlag(command, "locks")
@@ -131,8 +131,7 @@ func (c *handOverCommand) run(ctx context.Context, input, requestedSuccessor str
 		return err
 	}
 	candidates := slices.DeleteFunc(slices.Clone(pods), func(pod cluster.Pod) bool { return !rules.DiagnosePod(lock, pod, s.Now).CanTakeOver })
-	succession := rules.Succession{Lock: lock, Pods: pods, CordonedNodes: api.CordonedNodes(), OutdatedPods: api.OutdatedPods(pods)}
-	chosen, err := chooseSuccessor(s, succession, holder, candidates, requestedSuccessor)
+	chosen, err := chooseSuccessor(s, lock, holder, candidates, requestedSuccessor)
 	if err != nil {
 		return err
 	}
@@ -148,7 +147,7 @@ func (c *handOverCommand) run(ctx context.Context, input, requestedSuccessor str
 	}
 	defer removeHandOverRequest(out, api, holder, name)
 	text.PrintLinef(out, "%s hands %s over to %s. The holder keeps the lock until the validity that its application was given ends.", holder.Metadata.Name, name, next)
-	if warning := successorWarning(succession, chosen, append(candidates, holder)); warning != "" {
+	if warning := successorWarning(lock, chosen, pods); warning != "" {
 		text.PrintLinef(out, "!! %s", warning)
 	}
 	var newHolder holderAndToken

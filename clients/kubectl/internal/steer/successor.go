@@ -12,8 +12,7 @@ import (
 )
 
 // chooseSuccessor returns the pod that the user has named, or the best candidate if requestedSuccessor is empty.
-func chooseSuccessor(s *survey.Survey, succession rules.Succession, holder cluster.Pod, candidates []cluster.Pod, requestedSuccessor string) (cluster.Pod, error) {
-	lock := succession.Lock
+func chooseSuccessor(s *survey.Survey, lock cluster.Lock, holder cluster.Pod, candidates []cluster.Pod, requestedSuccessor string) (cluster.Pod, error) {
 	all := s.LockSnapshot(lock).Pods
 	index := slices.Index(podNames(all), requestedSuccessor)
 	other, isOther := parseRemoteCluster(lock, requestedSuccessor)
@@ -33,28 +32,31 @@ func chooseSuccessor(s *survey.Survey, succession rules.Succession, holder clust
 	}
 	// Break ties in favor of a pod on another Kubernetes node, which would survive the loss of the holder's node.
 	return slices.MinFunc(candidates, func(a, b cluster.Pod) int {
-		return cmp.Or(succession.Compare(a, b), rules.CompareTrueFirst(a.Spec.NodeName != holder.Spec.NodeName, b.Spec.NodeName != holder.Spec.NodeName))
+		return cmp.Or(
+			rules.CompareTrueFirst(rules.IsFitToHold(lock, a, all), rules.IsFitToHold(lock, b, all)),
+			cmp.Compare(lock.Successor(a.Metadata.Name).Place, lock.Successor(b.Metadata.Name).Place),
+			rules.CompareTrueFirst(a.Spec.NodeName != holder.Spec.NodeName, b.Spec.NodeName != holder.Spec.NodeName))
 	}), nil
 }
 
 // successorWarning says why the lock would not stay with the chosen successor, or why the operator would not have
 // chosen that pod. It returns "" if there is no such reason.
-func successorWarning(succession rules.Succession, next cluster.Pod, standbys []cluster.Pod) string {
-	name := next.Metadata.Name
-	switch better, cause := succession.PredictHandOver(next, standbys); {
-	case succession.WouldYieldToPodWhoseAppPolls(next):
+func successorWarning(lock cluster.Lock, next cluster.Pod, all []cluster.Pod) string {
+	name, isFit := next.Metadata.Name, rules.IsFitToHold(lock, next, all)
+	switch better, cause := rules.AnnouncedMove(lock, next, all); {
+	case rules.WouldYieldToPodWhoseAppPolls(lock, next, all):
 		return name + " is idle: its application has never asked for the lock, so it hands over to a pod that waits."
-	case cause == rules.CauseUnready:
+	case cause == cluster.CauseUnready && !isFit:
 		return fmt.Sprintf("The containers of %s are not ready. Unless they become ready, the operator moves the lock on, to a pod such as %s.",
 			name, better.Metadata.Name)
-	case cause == rules.CauseCordon:
+	case cause == cluster.CauseCordon:
 		return fmt.Sprintf("%s runs on %s, and the operator hands locks over from a cordoned Kubernetes node.", name, next.Spec.NodeName)
-	case cause == rules.CauseRollout:
+	case cause == cluster.CauseRollout:
 		return fmt.Sprintf("%s has an old revision, so the operator moves the lock on, to a pod such as %s.", name, better.Metadata.Name)
-	case cause == rules.CausePreference:
+	case cause == cluster.CausePreference:
 		return fmt.Sprintf("%s has rank %d, so the operator moves the lock back after 5 minutes, to a pod such as %s with rank %d. To keep it there, change spec.prefer.",
-			name, rules.PreferenceRank(succession.Lock, next), better.Metadata.Name, rules.PreferenceRank(succession.Lock, better))
-	case !succession.CanTakeOver(next):
+			name, rules.PreferenceRank(lock, next), better.Metadata.Name, rules.PreferenceRank(lock, better))
+	case !isFit:
 		return "The containers of " + name + " are not ready, so the operator would not choose it."
 	}
 	return ""

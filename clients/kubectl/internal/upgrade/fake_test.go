@@ -40,7 +40,6 @@ type fakeCluster struct {
 	locks            []cluster.Lock
 	// remoteClusterWins makes a pod of another cluster acquire each lock that is handed over.
 	remoteClusterWins bool
-	cordoned          []string
 }
 
 func newFakeCluster(all ...cluster.Pod) *fakeCluster {
@@ -118,10 +117,6 @@ func (f *fakeCluster) Locks(cluster.Scope) ([]cluster.Lock, error) {
 }
 
 func (f *fakeCluster) KubeletVersions() (map[string]string, error) { return nil, nil }
-
-func (f *fakeCluster) CordonedNodes() []string { return f.cordoned }
-
-func (f *fakeCluster) OutdatedPods([]cluster.Pod) []string { return nil }
 
 func (f *fakeCluster) RereadPod(p cluster.Pod) (cluster.Pod, error) {
 	defer f.locked()()

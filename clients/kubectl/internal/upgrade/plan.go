@@ -59,11 +59,8 @@ type plannedHandOver struct{ lock, successor string }
 type planner struct {
 	image           string
 	kubeletVersions map[string]string
-	// cordonedNodes names the cordoned Kubernetes nodes, and outdatedPods the pods that a rollout is replacing. Both
-	// affect the choice of a successor.
-	cordonedNodes, outdatedPods []string
-	keepHolders                 bool
-	acceptedRisks               []risk
+	keepHolders     bool
+	acceptedRisks   []risk
 }
 
 // A plannedPod is a pod with its simulated state after the steps that have been planned so far.
@@ -172,7 +169,7 @@ func (r planner) planStepForRunningPod(m *plannedPod, members []*plannedPod, loc
 		}
 		lock := locks[index]
 		obstacle := whyLeaseCannotBeResumed(m.Pod, lock)
-		successor := r.successorOf(m, lock, members)
+		successor := successorOf(m, lock, members, obstacle == "")
 		switch {
 		case lock.IsMutex():
 			if obstacle != "" {
@@ -236,16 +233,18 @@ func canSaveLeases(pod cluster.Pod) bool {
 
 // successorOf returns the best pod to take a lock over, or nil. A pod with the start policy WhenHeld is no
 // successor, because its application would start, and the lock could not return.
-func (r planner) successorOf(holder *plannedPod, lock cluster.Lock, members []*plannedPod) *plannedPod {
-	succession := rules.Succession{Lock: lock, CordonedNodes: r.cordonedNodes, OutdatedPods: r.outdatedPods}
+//
+// If the holder can keep the lock, that is better than a pod from which the operator would move it back at once, for a
+// cordon or a rollout. Otherwise such a pod is still a successor, because the operator's list may be stale.
+func successorOf(holder *plannedPod, lock cluster.Lock, members []*plannedPod, canKeepLock bool) *plannedPod {
+	var all []cluster.Pod
 	for _, m := range members {
-		succession.Pods = append(succession.Pods, m.Pod)
+		all = append(all, m.Pod)
 	}
 	candidates := slices.DeleteFunc(slices.Clone(members), func(m *plannedPod) bool {
-		// Exclude a pod from which the operator would move the lock back at once, for a cordon or a rollout.
-		_, cause := succession.PredictHandOver(m.Pod, []cluster.Pod{holder.Pod})
-		return !m.campaignsForLock[lock.Metadata.Name] || lock.RedisContradictsSidecarReport(m.Metadata.Name) || !succession.IsFitToHold(m.Pod) || m.StartsOnlyWhenHoldingLocks() ||
-			cause == rules.CauseCordon || cause == rules.CauseRollout
+		_, cause := rules.AnnouncedMove(lock, m.Pod, all)
+		return !m.campaignsForLock[lock.Metadata.Name] || lock.RedisContradictsSidecarReport(m.Metadata.Name) || !rules.IsFitToHold(lock, m.Pod, all) || m.StartsOnlyWhenHoldingLocks() ||
+			canKeepLock && (cause == cluster.CauseCordon || cause == cluster.CauseRollout)
 	})
 	if len(candidates) == 0 {
 		return nil
@@ -254,7 +253,7 @@ func (r planner) successorOf(holder *plannedPod, lock cluster.Lock, members []*p
 	// this upgrade or by a rollout.
 	return slices.MinFunc(candidates, func(a, b *plannedPod) int {
 		return cmp.Or(
-			succession.Compare(a.Pod, b.Pod),
+			cmp.Compare(lock.Successor(a.Metadata.Name).Place, lock.Successor(b.Metadata.Name).Place),
 			rules.CompareTrueFirst(a.hasTargetImage, b.hasTargetImage),
 			rules.CompareTrueFirst(a.Workload() == holder.Workload(), b.Workload() == holder.Workload()),
 			cmp.Compare(a.Metadata.Name, b.Metadata.Name))

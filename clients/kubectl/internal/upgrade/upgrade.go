@@ -21,8 +21,6 @@ type clusterAPI interface {
 	PodsWithInjectLabel(scope cluster.Scope, selector string) ([]cluster.Pod, error)
 	Locks(scope cluster.Scope) ([]cluster.Lock, error)
 	KubeletVersions() (map[string]string, error)
-	CordonedNodes() []string
-	OutdatedPods(pods []cluster.Pod) []string
 	RereadPod(pod cluster.Pod) (cluster.Pod, error)
 	SidecarWarnings(pod cluster.Pod) ([]cluster.PodEvent, error)
 	SetSidecarImage(pod cluster.Pod, image string, dryRun bool) error
@@ -97,9 +95,8 @@ func (u *upgrader) prepare(ctx context.Context) ([][]step, error) {
 
 	var plans [][]step
 	var restarted, samples []cluster.Pod
-	cordoned := u.api.CordonedNodes()
 	for _, group := range all {
-		steps := u.planGroup(group, cordoned, isSelected)
+		steps := u.planner.plan(group, u.locks, isSelected)
 		if len(steps) > 0 {
 			plans = append(plans, steps)
 		}
@@ -122,10 +119,18 @@ func (u *upgrader) prepare(ctx context.Context) ([][]step, error) {
 	return plans, err
 }
 
-func (u *upgrader) planGroup(group []cluster.Pod, cordoned []string, isDue func(cluster.Pod) bool) []step {
-	groupPlanner := u.planner
-	groupPlanner.cordonedNodes, groupPlanner.outdatedPods = cordoned, u.api.OutdatedPods(group)
-	return groupPlanner.plan(group, u.locks, isDue)
+// locksWithCurrentSuccessors returns the locks as they were first read, but with the successors that the operator
+// publishes now. A lock that cannot be read again has none.
+func (u *upgrader) locksWithCurrentSuccessors(scope cluster.Scope) []cluster.Lock {
+	current, _ := u.api.Locks(scope)
+	successors, locks := map[string][]cluster.Successor{}, slices.Clone(u.locks)
+	for _, lock := range current {
+		successors[lock.String()] = lock.Status.Successors
+	}
+	for i, lock := range locks {
+		locks[i].Status.Successors = successors[lock.String()]
+	}
+	return locks
 }
 
 // readSelectedGroups reads the cluster, and returns the groups that contain a selected pod.
@@ -202,7 +207,7 @@ func (u *upgrader) upgradeGroup(ctx context.Context, planned []step) error {
 		var steps []step
 		for _, group := range groupPods(pods, u.locks) {
 			if slices.ContainsFunc(group, isDue) {
-				steps = append(steps, u.planGroup(group, u.api.CordonedNodes(), isDue)...)
+				steps = append(steps, u.planner.plan(group, u.locksWithCurrentSuccessors(scope), isDue)...)
 			}
 		}
 		if len(steps) == 0 || ctx.Err() != nil {

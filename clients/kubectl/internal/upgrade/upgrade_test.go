@@ -249,21 +249,58 @@ func TestFailureEndsTheOtherWorkAndBeginsNoMore(t *testing.T) {
 	}
 }
 
+func (f *fakeCluster) publishSuccessors(list ...cluster.Successor) {
+	for i := range f.locks {
+		f.locks[i].Status.Successors = list
+	}
+}
+
 func TestSuccessorIsOneThatTheOperatorWouldChoose(t *testing.T) {
 	lost := func(p *cluster.Pod) { setCondition(p, cluster.Condition{Type: "Ready", Status: "False"}) }
-	preferred := func(p *cluster.Pod) { p.Metadata.Labels["zone"] = "a" }
 	all := pods{
-		newPod("a-1", "service", holding("service")), newPod("a-2", "service", withSidecarImage("v2"), preferred, lost),
-		newPod("a-3", "service", withSidecarImage("v2"), preferred, onNode("drained")), newPod("a-4", "service", withSidecarImage("v2")), newPod("a-5", "service", withSidecarImage("v2"), preferred),
+		newPod("a-1", "service", holding("service")), newPod("a-2", "service", withSidecarImage("v2"), lost),
+		newPod("a-3", "service", withSidecarImage("v2")), newPod("a-4", "service", withSidecarImage("v2")), newPod("a-5", "service", withSidecarImage("v2")),
 	}
-	for count, want := range map[int]string{3: "it keeps service", 4: "hand service over to a-4", 5: "hand service over to a-5"} {
-		f := newFakeCluster(all[:count]...)
-		f.cordoned = []string{"drained"}
-		for i := range f.locks {
-			f.locks[i].Spec.Prefer = []map[string]string{{"zone": "a"}}
+	for _, cause := range []cluster.HandOverCause{cluster.CauseCordon, cluster.CauseRollout} {
+		for count, want := range map[int]string{3: "it keeps service", 4: "hand service over to a-4", 5: "hand service over to a-5"} {
+			f := newFakeCluster(all[:count]...)
+			// The list is stale: it begins with a pod that is gone, and one whose Kubernetes node is lost.
+			f.publishSuccessors(cluster.Successor{Pod: "gone", Place: 1}, cluster.Successor{Pod: "a-2", Place: 1}, cluster.Successor{Pod: "a-5", Place: 3},
+				cluster.Successor{Pod: "a-4", Place: 4}, cluster.Successor{Pod: "a-3", Place: 5, MovesTo: "a-1", Cause: cause})
+			if out, err := f.runUpgrade(t.Context(), options{dryRun: true}); err != nil || !strings.Contains(out, want) {
+				t.Errorf("%d pods give %v and %s, want %q", count, err, out, want)
+			}
 		}
-		if out, err := f.runUpgrade(t.Context(), options{dryRun: true}); err != nil || !strings.Contains(out, want) {
-			t.Errorf("%d pods give %v and %s, want %q", count, err, out, want)
+	}
+}
+
+func TestTheListOfSuccessorsNeitherSkipsAHolderNorCostsItsLock(t *testing.T) {
+	for name, list := range map[string][]cluster.Successor{
+		"no list":             nil,
+		"only other pods":     {{Pod: "gone", Place: 1}},
+		"it cannot take over": {{Pod: "a-2"}},
+		"the lock would move": {{Pod: "a-2", Place: 2, MovesTo: "a-1", Cause: cluster.CauseCordon}},
+	} {
+		for _, risks := range [][]risk{nil, {riskNoHolder}} {
+			f := newFakeCluster(newPod("a-1", "plain", withoutStateVolume, holding("plain")), newPod("a-2", "plain", withSidecarImage("v2")))
+			f.publishSuccessors(list...)
+			if out, err := f.runUpgrade(t.Context(), options{dryRun: true, acceptedRisks: risks}); err != nil || !strings.Contains(out, "hand plain over to a-2") {
+				t.Errorf("%s: got %v and %s", name, err, out)
+			}
 		}
+	}
+}
+
+func TestEachStepFollowsTheCurrentListOfSuccessors(t *testing.T) {
+	f := newFakeCluster(newPod("a-1", "service", holding("service")), newPod("a-2", "service"), newPod("a-3", "service"))
+	f.publishSuccessors(cluster.Successor{Pod: "a-2", Place: 1}, cluster.Successor{Pod: "a-3", Place: 2})
+	f.beforeCall = func(call string) error {
+		if call == "patch a-3 v2" {
+			f.publishSuccessors(cluster.Successor{Pod: "a-3", Place: 1}, cluster.Successor{Pod: "a-2", Place: 2})
+		}
+		return nil
+	}
+	if out, err := f.runUpgrade(t.Context(), options{}); err != nil || !strings.Contains(out, "hand service over to a-3") {
+		t.Errorf("got %v and %s", err, out)
 	}
 }

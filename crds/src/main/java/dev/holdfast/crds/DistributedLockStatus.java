@@ -1,6 +1,7 @@
 package dev.holdfast.crds;
 
 import static dev.holdfast.crds.DistributedLockStatus.MAX_DEGRADED_PODS;
+import static dev.holdfast.crds.DistributedLockStatus.MAX_SUCCESSORS;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.annotation.JsonPropertyDescription;
@@ -94,7 +95,19 @@ public record DistributedLockStatus(
                 + " says what is wrong with them. Absent if that reason is NoHealthyPod.")
         @Size(max = MAX_DEGRADED_PODS)
         @Nullable
-        List<String> degradedPods) {
+        List<String> degradedPods,
+
+        @JsonPropertyDescription("The standbys of this cluster, in the order in which the operator would choose them"
+                + " for a hand-over. Only in mode Leader, and absent during a pause.")
+        @Size(max = MAX_SUCCESSORS)
+        @Nullable
+        List<Successor> successors) {
+
+    /**
+     * The maximum number of entries in {@code successors}. The last release's operator reads only 16 KiB of the status
+     * fields for which it has no rule, so a longer list could make it lose {@code transitions}.
+     */
+    public static final int MAX_SUCCESSORS = 10;
 
     /** The maximum number of entries in {@code degradedPods}. */
     public static final int MAX_DEGRADED_PODS = 32;
@@ -124,12 +137,13 @@ public record DistributedLockStatus(
         history = history == null || history.isEmpty() ? null : List.copyOf(history);
         clusters = clusters == null || clusters.isEmpty() ? null : List.copyOf(clusters);
         degradedPods = degradedPods == null || degradedPods.isEmpty() ? null : List.copyOf(degradedPods);
+        successors = successors == null || successors.isEmpty() ? null : List.copyOf(successors);
     }
 
     /** Returns a status without conditions, holders and history. */
     public static DistributedLockStatus empty(long observedGeneration) {
         return new DistributedLockStatus(
-                List.of(), null, null, null, 0, 0, observedGeneration, null, null, null, null, null, null, null);
+                List.of(), null, null, null, 0, 0, observedGeneration, null, null, null, null, null, null, null, null);
     }
 
     /** One cluster's participation in a lock that several clusters share. */
@@ -179,6 +193,24 @@ public record DistributedLockStatus(
             @Size(max = 63)
             @Nullable
             String cluster) {}
+
+    /** A standby, and what the operator would do if it held the lock. */
+    @JsonInclude(JsonInclude.Include.NON_NULL)
+    public record Successor(
+            @JsonPropertyDescription("The standby's pod.") String pod,
+
+            @JsonPropertyDescription(
+                    "1 for the best pods, and the same for equally good ones. Absent if the pod cannot take over.")
+            @Nullable
+            Integer place,
+
+            @JsonPropertyDescription(
+                    "The pod to which the operator would move the lock on. Absent if the lock would stay.")
+            @Nullable
+            String movesTo,
+
+            @JsonPropertyDescription("Why the lock would move on: UNREADY, CORDON, ROLLOUT or PREFERENCE.") @Nullable
+            String cause) {}
 
     /** A term: the period during which one pod held the lock with one fencing token. */
     @JsonInclude(JsonInclude.Include.NON_NULL)

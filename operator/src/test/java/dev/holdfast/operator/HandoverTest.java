@@ -4,10 +4,12 @@ import static dev.holdfast.operator.TestNamespace.AWAIT_TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import dev.holdfast.crds.DistributedLockStatus.Successor;
 import io.fabric8.kubernetes.api.model.Event;
 import io.fabric8.kubernetes.api.model.apps.Deployment;
 import io.fabric8.kubernetes.api.model.apps.ReplicaSet;
 import io.fabric8.kubernetes.api.model.apps.StatefulSet;
+import io.fabric8.kubernetes.client.KubernetesClientException;
 import io.fabric8.kubernetes.client.http.BasicBuilder;
 import io.fabric8.kubernetes.client.http.HttpRequest;
 import io.fabric8.kubernetes.client.http.Interceptor;
@@ -167,6 +169,45 @@ class HandoverTest {
         rollOut("{}");
         pods.setContainersReady("web-new", true);
         assertNoHandoverIsRequested();
+    }
+
+    @Test
+    void theStatusPutsTheNewestRevisionFirstEvenIfNoRolloutMovesTheLock() {
+        rollOut("{}");
+        awaitSuccessors(new Successor("web-other", 1, null, null), new Successor("web-new", null, null, null));
+
+        pods.setContainersReady("web-new", true);
+
+        awaitSuccessors(new Successor("web-new", 1, null, null), new Successor("web-other", 2, null, null));
+    }
+
+    @Test
+    void theRestOfTheStatusIsWrittenIfOnlyTheSuccessorsNeedTheRevisions(ApiServer server) {
+        AtomicBoolean isFailing = new AtomicBoolean();
+        loops.close();
+        loops = TestReconcileLoops.start(server, namespace, server.operatorConfig(Chart.NAMESPACE), new Interceptor() {
+            @Override
+            public void before(BasicBuilder builder, HttpRequest request, RequestTags tags) {
+                if (isFailing.get() && request.uri().getPath().contains("/replicasets/")) {
+                    throw new KubernetesClientException("overloaded", 503, null);
+                }
+            }
+        });
+        rollOut("{}");
+        awaitSuccessors(new Successor("web-other", 1, null, null), new Successor("web-new", null, null, null));
+
+        isFailing.set(true);
+        pods.reportHeld("web-other", "payments", 200);
+
+        namespace.awaitHolder("payments", "web-other:200");
+        assertThat(namespace.lock("payments").getStatus().successors()).isNull();
+    }
+
+    private void awaitSuccessors(Successor... expected) {
+        await().atMost(AWAIT_TIMEOUT)
+                .untilAsserted(
+                        () -> assertThat(namespace.lock("payments").getStatus().successors())
+                                .containsExactly(expected));
     }
 
     @Test

@@ -69,6 +69,8 @@ class NoWritesTest {
                             assertThat(event.getInvolvedObject().getName()).isEqualTo("app-2");
                             assertThat(event.getMessage()).startsWith("waits for lock payments, held by pod app-1;");
                         }));
+        await().atMost(AWAIT_TIMEOUT)
+                .until(() -> namespace.lock("payments").getStatus().successors() != null);
 
         assertThatNothingIsWrittenAgain();
     }

@@ -203,7 +203,8 @@ final class LockReconciliation {
                     crossClusterStatus,
                     pauseStatus,
                     preferred,
-                    degradedCondition(succession, crossClusterStatus));
+                    degradedCondition(succession, crossClusterStatus),
+                    dependencies.handoverRequester.successors(succession));
             boolean isWritten = writeStatus(nodes, holders, crossClusterStatus, status);
             notifyWaitingPods(holders);
             resumeUnlessPaused(nodes, holders, isPaused, pause, isWritten);
@@ -238,7 +239,8 @@ final class LockReconciliation {
                     crossClusterStatus,
                     PauseController.PauseStatus.NOT_PAUSED,
                     preferred,
-                    degradedCondition(succession, crossClusterStatus));
+                    degradedCondition(succession, crossClusterStatus),
+                    dependencies.handoverRequester.successors(succession));
             dependencies.statusWriter.writeHolderStatusOnly(lock, holders, crossClusterStatus, status);
         } else if (shards != null) {
             LockHolders owners =

@@ -7,6 +7,9 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.holdfast.crds.DistributedLockStatus;
+import dev.holdfast.crds.DistributedLockStatus.ClusterShare;
+import dev.holdfast.crds.DistributedLockStatus.Successor;
 import dev.holdfast.operator.api.SecretView;
 import dev.holdfast.operator.api.TrimAnnotations;
 import dev.holdfast.operator.api.UnknownValues;
@@ -15,6 +18,7 @@ import java.net.URI;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Base64;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -142,6 +146,24 @@ class ResponseTrimmerTest {
     @MethodSource("kinds")
     void whatTheOperatorReadsIsKept(String kind) throws IOException {
         assertThat(listed(kind, ours(kind))).containsExactly(JSON.readTree(ours(kind)));
+    }
+
+    /** No rule lists the successors, so they use up the size budget as they do in the last release's operator. */
+    @Test
+    void theLongestListOfSuccessorsLeavesRoomForTheOtherFieldsOfTheStatus() throws IOException {
+        String pod = "p".repeat(253);
+        ObjectNode status =
+                JSON.createObjectNode().put("candidates", 99).put("heldBy", pod).put("observedGeneration", 1);
+        status.set("clusters", JSON.valueToTree(Collections.nCopies(9, new ClusterShare("c".repeat(63), 99, true))));
+        status.set(
+                "successors",
+                JSON.valueToTree(Collections.nCopies(
+                        DistributedLockStatus.MAX_SUCCESSORS, new Successor(pod, 10, pod, "PREFERENCE"))));
+        status.put("transitions", 7);
+
+        assertThat(trim("distributedlocks", JSON.createObjectNode().set("status", status))
+                        .path("status"))
+                .isEqualTo(status);
     }
 
     @ParameterizedTest

@@ -112,7 +112,7 @@ record SimulatedWrites(SimulatedWorld world, String replica, SimulatedCaches cac
                 new TermEndReasons(lock.getSpec(), pods, world.time().instant()));
         List<String> named = degraded.map(DegradedCondition::affectedPods).orElse(List.of());
         DistributedLockStatus status = new DistributedLockStatus(
-                conditions.list(), null, holders, null, 0, 0, 1, history, null, null, null, null, null, named);
+                conditions.list(), null, holders, null, 0, 0, 1, history, null, null, null, null, null, named, null);
         if (status.equals(lock.getStatus())) {
             return true;
         }

@@ -2,6 +2,7 @@ package dev.holdfast.operator.lock.handover;
 
 import dev.holdfast.contract.ResignRequest;
 import dev.holdfast.crds.DistributedLock;
+import dev.holdfast.crds.DistributedLockStatus.Successor;
 import dev.holdfast.operator.api.ApplyErrors;
 import dev.holdfast.operator.api.EventRecorder;
 import dev.holdfast.operator.lock.pods.LiveReads;
@@ -11,6 +12,7 @@ import dev.holdfast.operator.lock.pods.PodPatches;
 import dev.holdfast.operator.lock.pods.PodReports;
 import io.fabric8.kubernetes.api.model.Pod;
 import io.fabric8.kubernetes.client.KubernetesClient;
+import io.fabric8.kubernetes.client.KubernetesClientException;
 import java.time.Clock;
 import java.time.Duration;
 import java.time.Instant;
@@ -74,6 +76,25 @@ public final class HandoverRequester {
     private Revisions readRevisions(LockHolders pods, ApplyErrors errors) {
         return errors.applyOrThrowIfTransient("Pod", () -> Revisions.read(client, pods.livePods()))
                 .orElse(Revisions.UNREADABLE);
+    }
+
+    /**
+     * The value of {@code status.successors}. Blocks on the API server if the pods have different templates and the plan
+     * did not need their revisions. Empty if that read fails, because the rest of the status must not depend on it.
+     */
+    public List<Successor> successors(Succession plan) {
+        if (!plan.allowsHandovers()) {
+            return List.of();
+        }
+        if (plan.hasRevisions()) {
+            return plan.successors();
+        }
+        try {
+            Revisions revisions = Revisions.read(client, plan.pods().livePods());
+            return plan.withRevisions(cordonLookup, revisions).successors();
+        } catch (KubernetesClientException _) {
+            return List.of();
+        }
     }
 
     /** Requests the hand-overs that are due, after confirming them with uncached reads. Blocks on the API server. */

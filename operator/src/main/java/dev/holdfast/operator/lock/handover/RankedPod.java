@@ -36,10 +36,12 @@ record RankedPod(
      * spec.prefer}. All hand-over causes share this order, and the lock moves to a worse pod only after a failure, so
      * hand-overs cannot form a cycle.
      */
-    static final Comparator<RankedPod> BEST_FIRST = Comparator.comparing(RankedPod::isCordoned)
+    static final Comparator<RankedPod> BY_MERIT = Comparator.comparing(RankedPod::isCordoned)
             .thenComparing(RankedPod::hasOutdatedRevision)
-            .thenComparingInt(RankedPod::preferenceRank)
-            .thenComparing(RankedPod::name);
+            .thenComparingInt(RankedPod::preferenceRank);
+
+    /** {@link #BY_MERIT}, with ties broken by name. */
+    static final Comparator<RankedPod> BEST_FIRST = BY_MERIT.thenComparing(RankedPod::name);
 
     String name() {
         return pod.getMetadata().getName();

@@ -6,10 +6,13 @@ import dev.holdfast.contract.Preference;
 import dev.holdfast.contract.ResignRequest;
 import dev.holdfast.crds.DistributedLockSpec;
 import dev.holdfast.crds.DistributedLockSpec.Mode;
+import dev.holdfast.crds.DistributedLockStatus;
+import dev.holdfast.crds.DistributedLockStatus.Successor;
 import dev.holdfast.crds.DistributedLockStatus.TermRecord;
 import dev.holdfast.operator.lock.pods.LockHolders;
 import dev.holdfast.operator.lock.pods.LockHolders.HeldLease;
 import dev.holdfast.operator.lock.pods.PodReports;
+import dev.holdfast.operator.lock.pods.PodStates;
 import io.fabric8.kubernetes.api.model.Pod;
 import java.time.Duration;
 import java.time.Instant;
@@ -20,9 +23,11 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
@@ -41,14 +46,16 @@ import java.util.stream.Stream;
  *       not already the successor for another slot.
  * </ol>
  *
- * <p>The kubectl plugin has a copy of some rules in {@code clients/kubectl/internal/rules/succession.go}, so that it
- * can tell when the operator would undo a hand-over. The table {@code clients/kubectl/testdata/succession.json} tests
- * both copies, this one through {@code SuccessionTableTest}.
- *
  * @param rankedPods the lock's pods that have not terminated, in {@link RankedPod#BEST_FIRST}
+ * @param hasRevisions whether that order takes the pods' revisions into account
  */
 public record Succession(
-        DistributedLockSpec spec, LockHolders pods, RecentTerms recentTerms, List<RankedPod> rankedPods, Instant now) {
+        DistributedLockSpec spec,
+        LockHolders pods,
+        RecentTerms recentTerms,
+        List<RankedPod> rankedPods,
+        boolean hasRevisions,
+        Instant now) {
 
     /**
      * How long a state must last to count as stable. Before a lock moves to a preferred pod, the holder must have held
@@ -77,16 +84,18 @@ public record Succession(
             Instant now) {
         RecentTerms terms = new RecentTerms(history, now);
         Succession withoutRevisions =
-                new Succession(spec, pods, terms, rankPods(spec, pods, cordons, Revisions.NONE), now);
+                new Succession(spec, pods, terms, rankPods(spec, pods, cordons, Revisions.NONE), false, now);
         boolean mayMove = withoutRevisions.leasesEligibleForHandover().stream()
                 .filter(heldLease -> !isHolderTerminating(heldLease)
                         || withoutRevisions.pendingHandoverCause(heldLease).isPresent())
                 .map(withoutRevisions::holder)
                 .anyMatch(holder -> Stream.of(HandoverCause.values())
                         .anyMatch(cause -> HandoverPolicy.of(cause).needsWorkloadRevisions(withoutRevisions, holder)));
-        return mayMove
-                ? new Succession(spec, pods, terms, rankPods(spec, pods, cordons, revisions.get()), now)
-                : withoutRevisions;
+        return mayMove ? withoutRevisions.withRevisions(cordons, revisions.get()) : withoutRevisions;
+    }
+
+    Succession withRevisions(Function<Pod, CordonState> cordons, Revisions revisions) {
+        return new Succession(spec, pods, recentTerms, rankPods(spec, pods, cordons, revisions), true, now);
     }
 
     private static List<RankedPod> rankPods(
@@ -115,6 +124,43 @@ public record Succession(
                                 .has(Flag.ASKING));
         return pod ->
                 isWanted && PodReports.conditionMessage(pods.lockName(), pod).has(Flag.NEVER_ASKED);
+    }
+
+    /**
+     * The value of {@code status.successors}, from which the kubectl plugin chooses a pod and warns of a hand-over that
+     * the operator would undo. It ignores delays, backoffs and earlier requests, so time alone never changes it.
+     */
+    List<Successor> successors() {
+        Set<String> holders = pods.holderPods().stream()
+                .map(pod -> pod.getMetadata().getName())
+                .collect(Collectors.toSet());
+        Predicate<RankedPod> canWork = pod -> holders.contains(pod.name())
+                ? pod.whyWouldDoNoWorkAsHolder(pods.lockName()).isEmpty()
+                : pod.whyCannotTakeOver(pods).isEmpty();
+        List<RankedPod> candidates = rankedPods.stream()
+                .filter(pod -> PodStates.isCandidate(pod.pod()))
+                .toList();
+        List<RankedPod> able = candidates.stream().filter(canWork).toList();
+        return Stream.concat(able.stream(), candidates.stream().filter(canWork.negate()))
+                .filter(pod -> !holders.contains(pod.name()))
+                .limit(DistributedLockStatus.MAX_SUCCESSORS)
+                .map(pod -> describeAsSuccessor(pod, able))
+                .toList();
+    }
+
+    /** @param able the holders and standbys that can work, the best first */
+    private Successor describeAsSuccessor(RankedPod standby, List<RankedPod> able) {
+        long betterPods = able.stream()
+                .takeWhile(pod -> RankedPod.BY_MERIT.compare(pod, standby) < 0)
+                .count();
+        Integer place = able.contains(standby) ? (int) betterPods + 1 : null;
+        return Stream.of(HandoverCause.values())
+                .filter(_ -> standby.whyLosingLockWouldBeHarmful().isEmpty())
+                .flatMap(cause -> able.stream()
+                        .filter(pod -> HandoverPolicy.of(cause).isBetterThanHolder(this, pod, standby))
+                        .map(pod -> new Successor(standby.name(), place, pod.name(), cause.name())))
+                .findFirst()
+                .orElseGet(() -> new Successor(standby.name(), place, null, null));
     }
 
     /** The hand-overs that are due now: at most one for each holder, and each to a different pod. */
@@ -219,7 +265,11 @@ public record Succession(
      * The leases that the operator may hand over. There are none unless the lock has mode Leader and is not suspended.
      */
     private List<HeldLease> leasesEligibleForHandover() {
-        return spec.mode() != Mode.Leader || spec.suspends() ? List.of() : pods.leases();
+        return allowsHandovers() ? pods.leases() : List.of();
+    }
+
+    boolean allowsHandovers() {
+        return spec.mode() == Mode.Leader && !spec.suspends();
     }
 
     List<HeldLease> leasesToConsiderForHandover() {

@@ -3,6 +3,7 @@ package dev.holdfast.operator.lock.status;
 import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.DistributedLockSpec.Mode;
 import dev.holdfast.crds.DistributedLockStatus.Holder;
+import dev.holdfast.crds.DistributedLockStatus.Successor;
 import dev.holdfast.operator.api.Conditions;
 import dev.holdfast.operator.api.EventRecorder;
 import dev.holdfast.operator.api.NameList;
@@ -20,7 +21,8 @@ public record HolderStatus(
         CrossClusterStatus crossClusterStatus,
         PauseController.PauseStatus pauseStatus,
         Optional<PreferredCondition> preferredCondition,
-        Optional<DegradedCondition> degraded)
+        Optional<DegradedCondition> degraded,
+        List<Successor> successors)
         implements ModeSpecificStatus {
 
     private static final int MAX_LISTED_PODS = 5;

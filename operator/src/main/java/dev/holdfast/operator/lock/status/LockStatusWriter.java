@@ -163,7 +163,8 @@ public final class LockStatusWriter {
                         .orElse(null),
                 crossClusterStatus.handover().map(ClusterHandover::request).orElse(null),
                 modeStatus.shardCount() == 0 ? null : modeStatus.shardCount(),
-                modeStatus.degraded().map(DegradedCondition::affectedPods).orElse(null));
+                modeStatus.degraded().map(DegradedCondition::affectedPods).orElse(null),
+                modeStatus.successors());
         if (status.equals(before)) {
             return true;
         }

@@ -1,6 +1,7 @@
 package dev.holdfast.operator.lock.status;
 
 import dev.holdfast.crds.DistributedLockStatus.Holder;
+import dev.holdfast.crds.DistributedLockStatus.Successor;
 import dev.holdfast.operator.api.Conditions;
 import dev.holdfast.operator.api.EventRecorder;
 import dev.holdfast.operator.lock.pause.PauseController;
@@ -28,6 +29,10 @@ public sealed interface ModeSpecificStatus permits HolderStatus, ShardStatus {
 
     /** The condition {@code Degraded}, or empty if the lock is not degraded. */
     Optional<DegradedCondition> degraded();
+
+    default List<Successor> successors() {
+        return List.of();
+    }
 
     /** The shard count in effect; 0 if there is none. */
     default int shardCount() {

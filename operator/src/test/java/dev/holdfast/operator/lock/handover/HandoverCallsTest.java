@@ -51,8 +51,9 @@ class HandoverCallsTest {
                     new EventRecorder(client, clock),
                     _ -> CordonState.NONE,
                     clock);
-            handoverRequester.request(
-                    lock, handoverRequester.plan(lock, LockHolders.of("payments", pods), new ApplyErrors()));
+            Succession plan = handoverRequester.plan(lock, LockHolders.of("payments", pods), new ApplyErrors());
+            handoverRequester.request(lock, plan);
+            handoverRequester.successors(plan);
         }
 
         assertThat(calls)

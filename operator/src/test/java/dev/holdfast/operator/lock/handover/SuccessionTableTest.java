@@ -6,18 +6,22 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import dev.holdfast.contract.ConditionMessage.Flag;
 import dev.holdfast.contract.PodContract;
+import dev.holdfast.crds.DistributedLockStatus;
+import dev.holdfast.crds.DistributedLockStatus.Successor;
 import io.fabric8.kubernetes.api.model.ObjectMeta;
 import io.fabric8.kubernetes.api.model.OwnerReferenceBuilder;
-import java.io.File;
 import java.io.IOException;
+import java.io.InputStream;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.MethodSource;
 
-/** The cases that also test the plugin, which must choose as the operator does. */
+/** Where the operator moves a lock, and that {@code status.successors} predicts it. */
 class SuccessionTableTest {
 
     record Table(String about, List<Case> cases) {}
@@ -31,9 +35,9 @@ class SuccessionTableTest {
             boolean harmful) {}
 
     static List<Case> cases() throws IOException {
-        return new ObjectMapper()
-                .readValue(new File("../clients/kubectl/testdata/succession.json"), Table.class)
-                .cases();
+        try (InputStream table = SuccessionTableTest.class.getResourceAsStream("succession.json")) {
+            return new ObjectMapper().readValue(table, Table.class).cases();
+        }
     }
 
     @ParameterizedTest
@@ -41,16 +45,14 @@ class SuccessionTableTest {
     void eachCauseHasACase(HandoverCause cause) throws IOException {
         assertThat(cases())
                 .extracting(Case::move)
-                .as("add a case for %s to succession.json, and the rule to the plugin's succession.go", cause)
+                .as("add a case for %s to succession.json, and a warning to the plugin's steer/successor.go", cause)
                 .anyMatch(move -> move.endsWith(" " + cause));
     }
 
     @ParameterizedTest
     @MethodSource("cases")
     void theOperatorFollowsTheTable(Case given) {
-        String spec = given.spec().toString();
-        ContestedLock lock = new ContestedLock(spec.substring(1, spec.length() - 1));
-        given.pods().forEach((pod, traits) -> lock.add(pod, "c", traits.contains("new") ? 2 : 1));
+        ContestedLock lock = lockWithPods(given);
         // Acquiring replaces the holder's report, so the traits come afterwards.
         lock.acquire("holder");
         given.pods().forEach((pod, traits) -> traits.forEach(trait -> apply(lock, pod, trait)));
@@ -58,16 +60,79 @@ class SuccessionTableTest {
 
         assertThat(String.join("", lock.dueHandovers()).replace("holder>", "")).isEqualTo(given.move());
 
-        // The operator reads revisions only if the lock may have to move.
-        Succession plan = lock.cordon("holder", true).plan();
-        assertThat(plan.rankedPods().stream()
-                        .filter(pod -> pod.whyCannotTakeOver(plan.pods()).isEmpty())
-                        .map(RankedPod::name))
+        assertThat(lock.successors())
+                .filteredOn(successor -> successor.place() != null)
+                .extracting(Successor::pod)
                 .containsExactlyElementsOf(given.successors());
+        Succession plan = lock.plan();
         assertThat(plan.holder(plan.pods().leases().getFirst())
                         .whyLosingLockWouldBeHarmful()
                         .isPresent())
                 .isEqualTo(given.harmful());
+    }
+
+    @ParameterizedTest
+    @MethodSource("cases")
+    void theStatusPredictsTheMoveBeforeThePodHolds(Case given) {
+        ContestedLock lock = lockWithPods(given);
+        given.pods().forEach((pod, traits) -> traits.forEach(trait -> apply(lock, pod, trait)));
+
+        assertThat(lock.successors())
+                .filteredOn(successor -> successor.pod().equals("holder"))
+                .extracting(it -> it.movesTo() == null ? "" : it.movesTo() + " " + it.cause())
+                .containsExactly(given.move());
+    }
+
+    @Test
+    void equalPodsShareAPlaceAndThoseThatCannotWorkComeLast() {
+        ContestedLock lock =
+                new ContestedLock(ContestedLock.ZONES).add("holder", "a").acquire("holder");
+        lock.add("a", "a").ready("a", false).add("b", "b").add("c", "b").add("d", "a");
+
+        assertThat(lock.successors())
+                .containsExactly(
+                        new Successor("d", 1, null, null),
+                        new Successor("b", 3, "d", "PREFERENCE"),
+                        new Successor("c", 3, "d", "PREFERENCE"),
+                        new Successor("a", null, null, null));
+    }
+
+    @Test
+    void theLockWouldMoveBackToItsHolderUnlessThatIsBeingDeleted() {
+        ContestedLock lock = new ContestedLock("")
+                .add("holder", "a")
+                .acquire("holder")
+                .add("a", "a")
+                .cordon("a", true);
+        assertThat(lock.successors()).containsExactly(new Successor("a", 2, "holder", "CORDON"));
+
+        apply(lock, "holder", "deleted");
+        assertThat(lock.successors()).containsExactly(new Successor("a", 1, null, null));
+    }
+
+    @Test
+    void neitherTimeNorThePodsBeyondTheLimitChangeTheStatus() {
+        ContestedLock lock =
+                new ContestedLock(ContestedLock.ZONES).add("holder", "c").acquire("holder");
+        IntStream.range(100, 300).forEach(i -> lock.add("pod-" + i, i < 200 ? "b" : "a"));
+        List<Successor> before = lock.successors();
+        assertThat(before)
+                .hasSize(DistributedLockStatus.MAX_SUCCESSORS)
+                .startsWith(new Successor("pod-200", 1, null, null));
+
+        lock.advanceClock(Duration.ofDays(1))
+                .ready("pod-100", false)
+                .cordon("pod-299", true)
+                .add("pod-300", "a");
+
+        assertThat(lock.successors()).isEqualTo(before);
+    }
+
+    private static ContestedLock lockWithPods(Case given) {
+        String spec = given.spec().toString();
+        ContestedLock lock = new ContestedLock(spec.substring(1, spec.length() - 1));
+        given.pods().forEach((pod, traits) -> lock.add(pod, "c", traits.contains("new") ? 2 : 1));
+        return lock;
     }
 
     private static void apply(ContestedLock lock, String pod, String trait) {

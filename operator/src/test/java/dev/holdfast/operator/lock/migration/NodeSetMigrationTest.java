@@ -227,7 +227,7 @@ class NodeSetMigrationTest {
         Condition ready =
                 new ConditionBuilder().withType("Ready").withReason(reason).build();
         lock.setStatus(new DistributedLockStatus(
-                List.of(ready), null, null, null, 0, 0, 1, null, null, null, null, null, null, null));
+                List.of(ready), null, null, null, 0, 0, 1, null, null, null, null, null, null, null, null));
     }
 
     private static Pod runningPod(String created) {

@@ -226,6 +226,7 @@ class ShardMigrationTest {
                 null,
                 null,
                 lockLayout.shardCount(),
+                null,
                 null));
         return lockLayout.shardCount() + " " + reason;
     }

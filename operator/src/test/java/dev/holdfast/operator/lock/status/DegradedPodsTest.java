@@ -50,6 +50,6 @@ class DegradedPodsTest {
                 .withMessage("other words")
                 .build();
         return new DistributedLockStatus(
-                List.of(degraded), null, null, null, 0, 0, 1, null, null, null, null, null, null, List.of(pods));
+                List.of(degraded), null, null, null, 0, 0, 1, null, null, null, null, null, null, List.of(pods), null);
     }
 }

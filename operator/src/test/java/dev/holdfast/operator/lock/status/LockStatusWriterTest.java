@@ -220,7 +220,8 @@ class LockStatusWriterTest {
                 across,
                 PauseController.PauseStatus.NOT_PAUSED,
                 Optional.empty(),
-                DegradedCondition.ofShards(pods));
+                DegradedCondition.ofShards(pods),
+                List.of());
         status().write(lock, new NodeSetResolution.Waiting("NodeSetStarting", aboutNodes), pods, across, mode);
     }
 
@@ -245,7 +246,8 @@ class LockStatusWriterTest {
                                 across,
                                 PauseController.PauseStatus.NOT_PAUSED,
                                 Optional.empty(),
-                                Optional.empty()));
+                                Optional.empty(),
+                                List.of()));
     }
 
     private static CrossClusterStatus oneCluster(DistributedLock lock, LockHolders pods) {

@@ -4,6 +4,7 @@ import dev.holdfast.contract.ConditionMessage;
 import dev.holdfast.contract.ConditionMessage.Flag;
 import dev.holdfast.contract.PodContract;
 import dev.holdfast.crds.DistributedLockSpec;
+import dev.holdfast.crds.DistributedLockStatus.Successor;
 import dev.holdfast.crds.DistributedLockStatus.TermRecord;
 import dev.holdfast.operator.lock.handover.Revisions.PodRevision;
 import dev.holdfast.operator.lock.pods.LockHolders;
@@ -177,6 +178,12 @@ final class ContestedLock {
                 pod -> cordonOf(pod.getSpec().getNodeName()),
                 () -> new Revisions(revisions, true),
                 now);
+    }
+
+    /** The value of {@code status.successors}. */
+    List<Successor> successors() {
+        return plan().withRevisions(pod -> cordonOf(pod.getSpec().getNodeName()), new Revisions(revisions, true))
+                .successors();
     }
 
     private CordonState cordonOf(String machine) {
