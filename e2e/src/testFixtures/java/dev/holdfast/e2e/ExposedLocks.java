@@ -144,21 +144,23 @@ final class ExposedLocks {
 
     void handOver(String lock, String pod) {
         if (!holder(lock).equals(pod)) {
-            // A standby delays its reports by up to two seconds, so its containers may be ready first.
-            eventually(pod + " campaigns").until(() -> isCampaigning(lock, pod));
+            // A standby delays its reports by up to two seconds, so its containers may be ready first. The plugin also
+            // refuses a standby whose sidecar has lacked CPU in the last 30 s, as it may while other pods start.
+            eventually(pod + " campaigns with enough CPU").until(() -> isCampaigningWithEnoughCpu(lock, pod));
             plugin.run("hand-over", lock, pod).orThrow();
         }
         eventually(pod + " holds " + lock).until(() -> holder(lock).equals(pod));
     }
 
-    private boolean isCampaigning(String lock, String name) {
+    private boolean isCampaigningWithEnoughCpu(String lock, String name) {
         Pod pod = kube.client()
                 .pods()
                 .inNamespace(kube.namespace())
                 .withName(name)
                 .require();
         return pod.getStatus().getConditions().stream()
-                .anyMatch(it -> it.getType().equals("holdfast.dev/" + lock) && "Campaigning".equals(it.getReason()));
+                .filter(it -> it.getType().equals("holdfast.dev/" + lock) && "Campaigning".equals(it.getReason()))
+                .anyMatch(it -> !it.getMessage().contains("short of CPU"));
     }
 
     /** Waits until the holder no longer counts as warming up. */
