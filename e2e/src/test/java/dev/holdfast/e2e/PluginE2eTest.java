@@ -266,6 +266,30 @@ class PluginE2eTest {
         assertThat(plugin.run("key", "orders", "free", editor).orThrow()).contains("Slots in use: 0 of 2");
     }
 
+    /** The plugin learns of the further move only from the successors that the operator publishes. */
+    @Test
+    @Order(8)
+    void handOverWarnsThatTheOperatorWillMoveTheLockBack() {
+        String preferred = workers.holder().pod();
+        plugin.kubectl().output("label", "pod", preferred, "size=large");
+        kube.apply("""
+                apiVersion: holdfast.dev/v1alpha1
+                kind: DistributedLock
+                metadata: {name: payments}
+                spec: {prefer: [{size: large}]}
+                """);
+        plugin.kubectl()
+                .output(
+                        "wait",
+                        "dlock/payments",
+                        "--for=jsonpath={.status.successors[0].cause}=PREFERENCE",
+                        "--timeout=1m");
+
+        assertThat(plugin.run("hand-over", "payments", editor).orThrow())
+                .contains("the operator moves the lock back after 5 minutes, to a pod such as " + preferred);
+        assertThat(workers.holder().pod()).isNotEqualTo(preferred);
+    }
+
     private void awaitOrdersFine(Duration timeout) {
         await("the lock orders is fine")
                 .atMost(timeout)
