@@ -32,6 +32,8 @@ record Campaign(Site site) {
             try {
                 step.accept(this);
             } catch (RuntimeException | AssertionError e) {
+                // The report has only the message, which some exceptions lack.
+                e.printStackTrace();
                 failures.add(e);
             }
             return this;
