@@ -53,9 +53,15 @@ class GapCampaignE2eTest {
         return wanted;
     }
 
+    private boolean isChosen(Incident incident) {
+        return chosen.contains(incident.id());
+    }
+
     @TestFactory
     Stream<DynamicTest> somebodyWorksSoonAfterEachEventBesideClientGo() {
-        ElectorApp.build();
+        if (ComparedIncidents.all().stream().flatMap(List::stream).anyMatch(this::isChosen)) {
+            ElectorApp.build(); // This takes minutes on a new machine.
+        }
         return rounds(ComparedIncidents.all(), Map.of(), Site.DEFAULT_QUARANTINE);
     }
 
@@ -71,7 +77,7 @@ class GapCampaignE2eTest {
     private Stream<DynamicTest> rounds(List<List<Incident>> all, Map<String, String> values, Duration quarantine) {
         List<List<Incident>> lists = all.stream()
                 .map(together -> together.stream()
-                        .filter(incident -> chosen.contains(incident.id()))
+                        .filter(this::isChosen)
                         .map(incident -> plantsDelay ? incident.withTraits(Trait.INJECTED_LOCK_DELAY) : incident)
                         .toList())
                 .filter(together -> !together.isEmpty())
