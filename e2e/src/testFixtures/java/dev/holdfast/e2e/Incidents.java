@@ -177,7 +177,12 @@ final class Incidents {
                         .withVictim(Site::machineWithoutOperatorLeader)
                         .withBounds(GapBounds.KILLED)
                         .withCheck(Incidents::nextBeginsAfterTheKill),
-                Incident.of("pool", "two Kubernetes nodes are drained and replaced, one by one", Incidents::replacePool)
+                // Evicted operators use all cores while they start, and the bound is for a pod that gets CPU.
+                Incident.of(
+                                "pool",
+                                "two Kubernetes nodes are drained and replaced, one by one; the application requests 100m",
+                                Incidents::replacePool)
+                        .withTraits(Trait.CPU_REQUEST)
                         .withVictim(site -> site.breakableMachines().getFirst())
                         .withBounds(GapBounds.EXITED_AND_REPLACED));
     }

@@ -71,7 +71,7 @@ record ScriptApp(String name, Set<Trait> traits) implements TrialApp {
                             - {name: SIGNS, value: "yes"}
                             - {name: DEAF, value: "%10$s"}
                             - {name: HEALTH, value: "%11$s"}
-                          resources: {%12$s}
+                          resources: {requests: {%15$s}, limits: {%12$s}}
                           lifecycle: {%13$s}
                           volumeMounts: [{name: app, mountPath: /app}, {name: steps, mountPath: /steps}]
                       volumes:
@@ -90,9 +90,10 @@ record ScriptApp(String name, Set<Trait> traits) implements TrialApp {
                         revision == Revision.CRASHING ? "[sh, -c, exit 1]" : "[bash, /app/worker.sh, " + name + "]",
                         ifTrait(Trait.IGNORES_SIGTERM, "yes"),
                         ifTrait(Trait.HEALTH_CHECK, "yes"),
-                        ifTrait(Trait.RESOURCE_LIMITS, "limits: {memory: 32Mi, ephemeral-storage: 4Mi}"),
+                        ifTrait(Trait.RESOURCE_LIMITS, "memory: 32Mi, ephemeral-storage: 4Mi"),
                         ifTrait(Trait.SLOW_PRE_STOP, "preStop: {exec: {command: [sleep, \"60\"]}}"),
-                        folder());
+                        folder(),
+                        ifTrait(Trait.CPU_REQUEST, "cpu: 100m"));
     }
 
     private int graceSeconds() {

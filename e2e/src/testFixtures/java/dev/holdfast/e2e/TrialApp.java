@@ -29,6 +29,8 @@ sealed interface TrialApp permits ScriptApp, ElectorApp {
         HEALTH_CHECK,
         /** Has limits for memory and disk, which protect this computer. */
         RESOURCE_LIMITS,
+        /** Requests 100m of CPU. Otherwise its pod has only the 10m of its sidecar. */
+        CPU_REQUEST,
         /** Has a readiness probe, and serves a caller through its lock's Service. Its gap is that of the responses. */
         SERVES_TRAFFIC,
         /** Requests 800m, and has {@link BusyLoops}. */
