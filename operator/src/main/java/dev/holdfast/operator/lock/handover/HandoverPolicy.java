@@ -36,8 +36,12 @@ sealed interface HandoverPolicy permits UnreadyPolicy, CordonPolicy, RolloutPoli
      */
     boolean needsWorkloadRevisions(Succession succession, RankedPod holder);
 
-    /** Whether a better pod must not be named as successor, even after all delays have passed. */
-    default boolean isExcludedAsSuccessor(Succession succession, HeldLease heldLease, RankedPod pod) {
+    /**
+     * Whether a better pod must not be named as successor, even after all delays have passed.
+     *
+     * @param token the fencing token of the term that would end
+     */
+    default boolean isExcludedAsSuccessor(Succession succession, long token, RankedPod pod) {
         return false;
     }
 

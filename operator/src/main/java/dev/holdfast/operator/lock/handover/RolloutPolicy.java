@@ -85,17 +85,16 @@ final class RolloutPolicy implements HandoverPolicy {
      * </ul>
      */
     @Override
-    public boolean isExcludedAsSuccessor(Succession succession, HeldLease heldLease, RankedPod pod) {
+    public boolean isExcludedAsSuccessor(Succession succession, long token, RankedPod pod) {
         String lock = succession.pods().lockName();
         long unreadyTermToken = HandoverCause.lastResignRequest(lock, pod.pod())
                 .map(ResignRequest::token)
-                .filter(token ->
-                        HandoverCause.recordedCause(lock, pod.pod(), token).equals(Optional.of(UNREADY)))
+                .filter(earlier ->
+                        HandoverCause.recordedCause(lock, pod.pod(), earlier).equals(Optional.of(UNREADY)))
                 .orElse(0L);
         return succession.pods().livePods().stream()
                 .anyMatch(other -> HandoverCause.lastResignRequest(lock, other)
-                        .filter(request ->
-                                request.successor().equals(pod.name()) && request.token() != heldLease.token())
+                        .filter(request -> request.successor().equals(pod.name()) && request.token() != token)
                         .filter(request -> request.token() >= unreadyTermToken)
                         .filter(request -> HandoverCause.recordedCause(lock, other, request.token())
                                         .orElse(ROLLOUT)

@@ -70,6 +70,9 @@ public record Succession(
      */
     private static final Duration DELAY_BEFORE_RESETTING_POD_FAILURE_COUNTS = Duration.ofHours(1);
 
+    /** Stands for the fencing token of a term that has not begun. */
+    private static final long FUTURE_TOKEN = Long.MAX_VALUE;
+
     /**
      * Ranks the lock's pods and creates the plan.
      *
@@ -128,7 +131,7 @@ public record Succession(
 
     /**
      * The value of {@code status.successors}, from which the kubectl plugin chooses a pod and warns of a hand-over that
-     * the operator would undo. It ignores delays, backoffs and earlier requests, so time alone never changes it.
+     * the operator would undo. It ignores delays and backoffs, so time alone never changes it.
      */
     List<Successor> successors() {
         Set<String> holders = pods.holderPods().stream()
@@ -158,6 +161,7 @@ public record Succession(
                 .filter(_ -> standby.whyLosingLockWouldBeHarmful().isEmpty())
                 .flatMap(cause -> able.stream()
                         .filter(pod -> HandoverPolicy.of(cause).isBetterThanHolder(this, pod, standby))
+                        .filter(pod -> !HandoverPolicy.of(cause).isExcludedAsSuccessor(this, FUTURE_TOKEN, pod))
                         .map(pod -> new Successor(standby.name(), place, pod.name(), cause.name())))
                 .findFirst()
                 .orElseGet(() -> new Successor(standby.name(), place, null, null));
@@ -308,7 +312,7 @@ public record Succession(
 
     private boolean isHandoverDue(HeldLease heldLease, RankedPod pod, HandoverCause cause) {
         return !earliestHandoverTime(heldLease, pod, cause).isAfter(now)
-                && !HandoverPolicy.of(cause).isExcludedAsSuccessor(this, heldLease, pod);
+                && !HandoverPolicy.of(cause).isExcludedAsSuccessor(this, heldLease.token(), pod);
     }
 
     /** The earliest time at which the pod may be named as successor for this cause, after all delays and backoffs. */

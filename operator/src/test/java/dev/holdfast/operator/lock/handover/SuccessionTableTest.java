@@ -111,6 +111,22 @@ class SuccessionTableTest {
     }
 
     @Test
+    void theLockWouldNotMoveOnToAPodThatTheRolloutHasNamedBefore() {
+        ContestedLock lock = new ContestedLock("exposure: {readinessGate: Holder}")
+                .add("old", "a", 1)
+                .add("other", "a", 1)
+                .add("new", "a", 2)
+                .acquire("old");
+        assertThat(lock.successors()).contains(new Successor("other", 2, "new", "ROLLOUT"));
+
+        lock.plan().dueHandovers().forEach(lock::request);
+        lock.acquire("new");
+        assertThat(lock.successors()).contains(new Successor("other", 2, null, null));
+
+        assertThat(lock.acquire("other").plan().dueHandovers()).isEmpty();
+    }
+
+    @Test
     void neitherTimeNorThePodsBeyondTheLimitChangeTheStatus() {
         ContestedLock lock =
                 new ContestedLock(ContestedLock.ZONES).add("holder", "c").acquire("holder");
