@@ -176,7 +176,7 @@ public final class PodContract {
 
     /**
      * Returns the name of a pod annotation that the operator changes to make the kubelet refresh the lock's mounted
-     * Secret immediately.
+     * Secret and hand-over request immediately.
      */
     public static String nudgeAnnotation(String lock) {
         return "nudge.holdfast.dev/" + lock;

@@ -9,6 +9,7 @@ import dev.holdfast.contract.ConditionMessage;
 import dev.holdfast.contract.LockFile;
 import dev.holdfast.operator.api.Json;
 import io.fabric8.kubernetes.api.model.Condition;
+import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.List;
@@ -23,7 +24,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** A lock's status shows the stuck keys and the earlier settings that its sidecars report. */
+/** The operator acts on what a lock's sidecars report: stuck keys, earlier settings and hand-overs. */
 @ExtendWith(RealApiServer.class)
 @Tag("thorough")
 class SidecarReportsTest {
@@ -47,6 +48,37 @@ class SidecarReportsTest {
     @AfterEach
     void stop() {
         loops.close();
+    }
+
+    @Test
+    void theKubeletIsRemindedThreeTimesOfAHandOverRequestThatTheHolderHasNotAnswered() {
+        String request = "resign.holdfast.dev/orders";
+        namespace.createLock(LOCK, "{leaseDuration: 5s}");
+        namespace.awaitLock(LOCK, "Ready", "Ready");
+        pods.create("holder", "10.1.1.1", LOCK);
+        pods.create("standby", "10.1.1.2", LOCK);
+        pods.reportHeld("holder", LOCK, 100);
+        pods.reportCampaigning("standby", LOCK);
+
+        pods.annotate("standby", request, "100 holder");
+        pods.annotate("holder", request, "100 standby");
+
+        await().atMost(AWAIT_TIMEOUT)
+                .untilAsserted(
+                        () -> assertThat(pods.annotation("holder", NUDGE)).startsWith("100 3 "));
+        String last = pods.annotation("holder", NUDGE);
+
+        // Neither a request for another term, nor one whose hand-over has begun, needs a reminder.
+        pods.reportHeld("holder", LOCK, 200);
+        namespace.awaitHolder(LOCK, "holder:200");
+        pods.report("holder", LOCK, "Held", "handing over, holds it");
+        pods.annotate("holder", request, "200 standby");
+        await().during(Duration.ofSeconds(2))
+                .atMost(AWAIT_TIMEOUT)
+                .untilAsserted(
+                        () -> assertThat(pods.annotation("holder", NUDGE)).isEqualTo(last));
+        assertThat(pods.annotation("standby", NUDGE)).isEmpty();
+        namespace.awaitHolder(LOCK, "holder:200");
     }
 
     @ParameterizedTest

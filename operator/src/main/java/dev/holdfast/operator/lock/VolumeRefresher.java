@@ -2,9 +2,12 @@ package dev.holdfast.operator.lock;
 
 import static java.util.stream.Collectors.toSet;
 
+import dev.holdfast.contract.ConditionMessage.Flag;
 import dev.holdfast.contract.ConditionReasons;
 import dev.holdfast.contract.PodContract;
+import dev.holdfast.contract.ResignRequest;
 import dev.holdfast.crds.DistributedLock;
+import dev.holdfast.operator.lock.handover.HandoverCause;
 import dev.holdfast.operator.lock.migration.ShardResize;
 import dev.holdfast.operator.lock.pods.LockHolders;
 import dev.holdfast.operator.lock.pods.PodPatches;
@@ -20,16 +23,18 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.Predicate;
+import java.util.function.ToLongFunction;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * Makes kubelets refresh the Secret volume of a lock's pods, so that a changed setting, a pause, a resume or a new
- * shard count reaches the sidecars quickly. A kubelet refreshes such a volume only about once a minute, but immediately when an annotation of
- * the pod changes.
+ * Makes kubelets refresh the volume of a lock's pods, so that a changed setting, a pause, a resume, a new shard count
+ * or a hand-over request reaches the sidecars quickly. A kubelet refreshes such a volume only about once a minute, but
+ * immediately when an annotation of the pod changes.
  *
- * <p>The kubelet may not have the new Secret yet, so the operator makes several attempts. Their number is limited,
- * because a sidecar that cannot reach the API server never confirms the change.
+ * <p>The kubelet may not have the new Secret yet, and a busy one can miss a change of the annotations. So the operator
+ * makes several attempts. Their number is limited, because a sidecar that cannot reach the API server never confirms
+ * the change.
  */
 record VolumeRefresher(PodPatches patches, Clock wallClock) {
 
@@ -48,13 +53,14 @@ record VolumeRefresher(PodPatches patches, Clock wallClock) {
     private static final int MAX_PODS_PER_REFRESH_BATCH = 20;
 
     /**
-     * The format of the annotation: the lock's generation, the number of the attempt, and its time in epoch seconds.
+     * The format of the annotation: the lock's generation or the token of a hand-over request, the number of the
+     * attempt, and its time in epoch seconds.
      */
     private static final Pattern ANNOTATION_FORMAT = Pattern.compile("(\\d{1,18}) (\\d) (\\d{1,12})");
 
     /**
-     * Triggers a refresh in the pods that have not yet seen the lock's settings, pause or resume. Call it after the
-     * Secret is written.
+     * Triggers a refresh in the pods that have not yet seen the lock's settings, a pause, a resume or a hand-over
+     * request. Call it after the Secret is written.
      *
      * @return the delay until the next call; empty if no attempt is left
      */
@@ -63,8 +69,24 @@ record VolumeRefresher(PodPatches patches, Clock wallClock) {
         // Refresh attempts are counted per metadata.generation of the lock, which a pause or resume changes. A pause in
         // another cluster does not change the generation, so its attempts are counted under 0.
         long generation = isPausedElsewhere ? 0 : lock.getMetadata().getGeneration();
+        if (isPaused) {
+            return triggerRefresh(lock, pods, pods::isCampaigning, _ -> generation);
+        }
         return triggerRefresh(
-                lock, pods, pod -> isPaused ? pods.isCampaigning(pod) : pods.isSuspended(pod), generation);
+                lock,
+                pods,
+                pod -> pods.isSuspended(pod)
+                        || tokenOfUnansweredRequest(pods, pod).isPresent(),
+                pod -> tokenOfUnansweredRequest(pods, pod).orElse(generation));
+    }
+
+    /** The token of the pod's term, if the pod is asked to hand over, and does not report that it has begun. */
+    private static Optional<Long> tokenOfUnansweredRequest(LockHolders pods, Pod pod) {
+        return HandoverCause.lastResignRequest(pods.lockName(), pod)
+                .map(ResignRequest::token)
+                .filter(token -> pods.leases().stream()
+                        .anyMatch(lease -> lease.token() == token && lease.pod().equals(pod)))
+                .filter(_ -> !PodReports.conditionMessage(pods.lockName(), pod).has(Flag.AWAITING_WORK));
     }
 
     /**
@@ -84,11 +106,11 @@ record VolumeRefresher(PodPatches patches, Clock wallClock) {
                                                         lock.getSpec().shards(), 0),
                                                 pods.lockName(),
                                                 pod)));
-        return triggerRefresh(lock, pods, isBehind, lock.getMetadata().getGeneration() * 10 + step);
+        return triggerRefresh(lock, pods, isBehind, _ -> lock.getMetadata().getGeneration() * 10 + step);
     }
 
     private Optional<Duration> triggerRefresh(
-            DistributedLock lock, LockHolders pods, Predicate<Pod> isBehind, long generation) {
+            DistributedLock lock, LockHolders pods, Predicate<Pod> isBehind, ToLongFunction<Pod> generation) {
         Set<String> withEarlierSettings = SettingsAppliedCondition.podsWithEarlierSettings(lock, pods).stream()
                 .map(Routing::podName)
                 .collect(toSet());
@@ -100,7 +122,7 @@ record VolumeRefresher(PodPatches patches, Clock wallClock) {
                 .toList();
         boolean isAnyLeft = false;
         for (Pod pod : behind) {
-            isAnyLeft |= triggerRefresh(pod, PodContract.nudgeAnnotation(pods.lockName()), generation);
+            isAnyLeft |= triggerRefresh(pod, PodContract.nudgeAnnotation(pods.lockName()), generation.applyAsLong(pod));
         }
         return isAnyLeft ? Optional.of(RETRY_DELAY) : Optional.empty();
     }
