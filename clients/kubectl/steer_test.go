@@ -17,6 +17,7 @@ func TestHandOverPrefersAnotherMachineAndRemovesItsRequest(t *testing.T) {
 	f := newMock(t, healthyExample).on("patch*", object{}).on("list pods*", listOf(pods...), badRequest("timeout"), listOf(pods...), podsAfterHandOver(pods, "pay-b"))
 	f.expectExactOutput("hand-over pay", 0, `
 pay-a hands pay over to pay-b. The holder keeps the lock until the validity that its application was given ends.
+!! The operator has not ranked pay-b, so this choice ignores cordons, revisions and spec.prefer.
 pay-b holds pay with token 1798800000000009, after 1 s.
 `)
 	f.expectCalls("patch", resignAnnotationPatch("pay-a", `"1798800000000001 pay-b"`), resignAnnotationPatch("pay-a", "null"))
@@ -35,6 +36,21 @@ pay-a hands pay over to pay-b. The holder keeps the lock until the validity that
 pay-c holds pay with token 1798800000000009, after 0 s.
 error: pay-b did not acquire the lock in time; run the command again, or see kubectl holdfast why pod/pay-b -n shop
 `)
+}
+
+func TestHandOverAndUpgradeSayThatAServiceDoesNotFollowWithoutTheOperator(t *testing.T) {
+	const example, away, stale = "pods behind a Service need not ask", "!! The operator has been away for 10 min", "its Service may still lead to pay-a"
+	lock, pods := loadExample(t, example)
+	handOver := func() *mockAPIServer {
+		return newMock(t, example).on("patch*", object{}).on("list pods*", listOf(pods...), podsAfterHandOver(pods, "pay-b"))
+	}
+	handOver().on("list leases*", operatorLeaseList("11:50:00")).expectContains("hand-over pay", 0, away, stale)
+	handOver().on("list leases*", forbidden).expectContains("hand-over pay", 0, stale)
+	handOver().on(rereadLock, withJSONReplacements(lock, `"pay-a"`, `"pay-b"`)).expectExactOutput("hand-over pay", 0, `
+pay-a hands pay over to pay-b. The holder keeps the lock until the validity that its application was given ends.
+pay-b holds pay with token 1798800000000009, after 0 s.
+`)
+	mockDroppingDeletes(t, standbyPod()).on("list leases*", operatorLeaseList("11:50:00")).expectContains(upgradeNow+" --dry-run", 0, away)
 }
 
 const contradictedExample = "Redis contradicts two pods"

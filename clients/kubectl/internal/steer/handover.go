@@ -94,7 +94,7 @@ func (c *handOverCommand) podsOfLock(operands []string, keep func(rules.PodVerdi
 // hand-over works while the operator is down.
 func (c *handOverCommand) run(ctx context.Context, input, requestedSuccessor string) error {
 	api, out := c.API, c.Out
-	s, lock, err := c.ReadLock(input, survey.PodsWithInjectLabel)
+	s, lock, err := c.ReadLock(input, survey.PodsWithInjectLabel, survey.OperatorLease)
 	if err != nil {
 		return err
 	} else if err := s.RequirePods(); err != nil && c.toCluster == "" {
@@ -139,6 +139,7 @@ func (c *handOverCommand) run(ctx context.Context, input, requestedSuccessor str
 		return err
 	}
 
+	s.PrintWarnings(out)
 	began, next := c.Clock.Now(), chosen.Metadata.Name
 	if err := api.RequestHandOver(holder, name, next); cluster.IsRBACDenied(err) {
 		return fmt.Errorf("you may not patch pods in %s, which a hand-over needs; the role edit allows it", s.ScopeDescription())
@@ -149,6 +150,9 @@ func (c *handOverCommand) run(ctx context.Context, input, requestedSuccessor str
 	text.PrintLinef(out, "%s hands %s over to %s. The holder keeps the lock until the validity that its application was given ends.", holder.Metadata.Name, name, next)
 	if warning := successorWarning(lock, chosen, pods); warning != "" {
 		text.PrintLinef(out, "!! %s", warning)
+	}
+	if requestedSuccessor == "" && len(candidates) > 1 && lock.Successor(next).Pod == "" {
+		text.PrintLinef(out, "!! The operator has not ranked %s, so this choice ignores cordons, revisions and spec.prefer.", next)
 	}
 	var newHolder holderAndToken
 	err = c.pollUntil(ctx, c.Clock, func() (err error) {
@@ -161,7 +165,9 @@ func (c *handOverCommand) run(ctx context.Context, input, requestedSuccessor str
 		return fmt.Errorf("%w\nThe hand-over may still happen. See kubectl holdfast status %v", err, lock)
 	}
 	text.PrintLinef(out, "%s holds %s with token %s, after %s.", text.SanitizeLine(newHolder.pod), name, newHolder.token, rules.FormatElapsed(began, c.Clock.Now()))
-	c.awaitStatusUpdate(ctx, api, lock, holder)
+	if err := c.awaitStatusUpdate(ctx, api, lock, holder); err != nil && lock.Spec.Exposure.Service != nil {
+		text.PrintLinef(out, "!! The status of %s does not show the new holder yet, so its Service may still lead to %s. See kubectl holdfast status %v", name, holder.Metadata.Name, lock)
+	}
 	if newPod := newHolder.pod; newPod != next && (requestedSuccessor != "" || newPod == holder.Metadata.Name) {
 		return fmt.Errorf("%s did not acquire the lock in time; run the command again, or see kubectl holdfast why pod/%[1]s -n %s", next, lock.Metadata.Namespace)
 	}
@@ -173,9 +179,9 @@ const operatorResponseTimeout = 5 * time.Second
 
 // awaitStatusUpdate waits briefly until the lock's status shows a new term. Call it before removing the hand-over
 // request from the old holder's pod, because the operator reads that annotation to record why the old term ended.
-func (c *handOverCommand) awaitStatusUpdate(ctx context.Context, api cluster.API, lock cluster.Lock, oldHolder cluster.Pod) {
-	// Ignore a timeout: the hand-over has succeeded even if the operator is down.
-	_ = timeoutFlag{operatorResponseTimeout}.pollUntil(ctx, c.Clock, func() error {
+// After an error, the hand-over has still succeeded, but the operator may be down.
+func (c *handOverCommand) awaitStatusUpdate(ctx context.Context, api cluster.API, lock cluster.Lock, oldHolder cluster.Pod) error {
+	return timeoutFlag{operatorResponseTimeout}.pollUntil(ctx, c.Clock, func() error {
 		current, err := rereadLock(api, lock)
 		term, holds := current.TermOf(oldHolder.Metadata.Name)
 		if err == nil && (len(current.Holders()) == 0 || holds && fmt.Sprint(term.FencingToken) == oldHolder.FencingToken(lock.Metadata.Name)) {

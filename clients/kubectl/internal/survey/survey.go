@@ -232,7 +232,7 @@ func (s *Survey) Warnings() []string {
 	for _, lease := range s.OperatorLeases {
 		if s.IsOperatorLeaseStale(lease) {
 			warnings = append(warnings, "The operator has been away for "+rules.FormatElapsed(lease.Spec.RenewTime, s.Now)+
-				", so this picture is old. Locks still move between running pods. See kubectl holdfast check "+s.Scope.KubectlFlag())
+				", so this picture is old. Locks still move between running pods, but their Services do not follow. See kubectl holdfast check "+s.Scope.KubectlFlag())
 		}
 	}
 	if s.PodsErr != nil {

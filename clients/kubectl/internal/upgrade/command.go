@@ -19,6 +19,7 @@ import (
 	"holdfast.dev/kubectl-holdfast/internal/cli"
 	"holdfast.dev/kubectl-holdfast/internal/cluster"
 	"holdfast.dev/kubectl-holdfast/internal/rules"
+	"holdfast.dev/kubectl-holdfast/internal/survey"
 )
 
 type options struct {
@@ -61,6 +62,10 @@ Exit codes: 0 all pods have the image; 1 it failed or was interrupted; 3 it skip
   keys  the application loses the keys that it holds`, o.parseAcceptFlag)
 	command.RunE = session.WithConnection(func(ctx context.Context, _ []string) error {
 		o.scope, o.selector = session.Scope, selector.String()
+		// The upgrader reads the locks again, and reports any error.
+		if s, err := survey.Read(session.API, session.Clock, o.scope, survey.OperatorLease); err == nil {
+			s.PrintWarnings(session.Out)
+		}
 		return newUpgrader(o, session.API, session.Clock, session.Out).run(ctx)
 	})
 	return command

@@ -12,7 +12,7 @@ import (
 	"holdfast.dev/kubectl-holdfast/internal/cluster"
 )
 
-const adviceAfterLockLoss = "Unless maxHold or the application ended the term, the sidecar was away for longer than leaseDuration"
+const adviceAfterLockLoss = "Unless maxHold or the application ended the term, the sidecar was away for longer than the rest of the validity, which can be half of leaseDuration"
 
 // lostLockError means that the new sidecar works, but has not resumed a lock that the pod had to keep.
 type lostLockError struct{ lock, token string }

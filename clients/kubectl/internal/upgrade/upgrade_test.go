@@ -157,7 +157,7 @@ func TestFailedRestoreSaysHowToDoIt(t *testing.T) {
 func TestNewTokenStopsTheUpgrade(t *testing.T) {
 	f := newFakeCluster(newPod("a-1", "plain", holding("plain")), newPod("b-1", "other"))
 	_, err := f.runUpgrade(background, options{image: "forgetful", skipImageCheck: true})
-	assertError(t, err, "no longer holds plain with token 7", "away for longer than leaseDuration")
+	assertError(t, err, "no longer holds plain with token 7", "away for longer than the rest of the validity")
 	assertLines(t, f.calls, "patch a-1 forgetful")
 }
 
