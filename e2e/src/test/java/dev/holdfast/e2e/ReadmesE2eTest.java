@@ -97,7 +97,9 @@ class ReadmesE2eTest {
         namespaces.forEach((readme, kube) -> firstStatuses.addAll(Site.eventually("the first calls of " + readme)
                 .ignoreExceptions()
                 .until(() -> firstStatuses(kube), statuses -> statuses.size() == replicas)));
-        assertThat(firstStatuses).hasSizeGreaterThanOrEqualTo(PODS).isSubsetOf("200", "423");
+        // An application waits for its sidecar, but not for a quorum, so 503 is a response too. Without one, curl
+        // prints 000.
+        assertThat(firstStatuses).hasSizeGreaterThanOrEqualTo(PODS).isSubsetOf("200", "423", "503");
         namespaces.keySet().forEach(this::awaitHolder);
     }
 
