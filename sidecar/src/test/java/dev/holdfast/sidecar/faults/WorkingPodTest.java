@@ -2,6 +2,7 @@ package dev.holdfast.sidecar.faults;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
+import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
 
 import dev.holdfast.redlock.internal.redis.RedisCluster;
 import dev.holdfast.sidecar.kubernetes.NeedsApiServer;
@@ -149,6 +150,7 @@ class WorkingPodTest {
     void podThatEndsKeepsItsLastValidityForLockDelayAtMost(int seconds) throws Exception {
         Duration lockDelay = Duration.ofSeconds(seconds);
         SidecarProcess holder = inPodWith(lockDelay);
+        token(holder); // A holder that has never asked would hand over to a follower that starts slowly.
         SidecarProcess next = follower();
         pod.deleteWithin(Duration.ofSeconds(30));
         long asked;
@@ -156,6 +158,9 @@ class WorkingPodTest {
         do { // Just after a renewal, the validity is much longer than a hand-over.
             asked = System.nanoTime();
             validity = Duration.ofMillis(holder.state().orElseThrow().getLong("validForMs"));
+            assertThat(validity)
+                    .as(() -> "the holder's validity; its log:\n" + assertDoesNotThrow(holder::log))
+                    .isPositive();
         } while (validity.toSeconds() < 7);
         long signal = System.nanoTime();
 
