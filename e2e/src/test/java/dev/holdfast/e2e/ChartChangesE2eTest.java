@@ -109,6 +109,11 @@ class ChartChangesE2eTest {
         if (batch.result() == Result.KEPT) {
             assertHealthy(chart);
         }
+        // The next batch may disable the cluster's Redis, which would then keep the broken image of an earlier one.
+        if (batch.changes().stream().noneMatch(change -> change.name().endsWith("NodeSet.image"))) {
+            eventually("Redis pods with a working image")
+                    .untilAsserted(() -> assertThat(chart.redisImages()).noneMatch(it -> it.contains("invalid/")));
+        }
     }
 
     /** The cluster's Redis has refused most of these values. */
