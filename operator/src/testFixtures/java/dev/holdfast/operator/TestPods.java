@@ -12,6 +12,7 @@ import io.fabric8.kubernetes.api.model.PodStatusBuilder;
 import io.fabric8.kubernetes.client.KubernetesClient;
 import io.fabric8.kubernetes.client.dsl.base.PatchContext;
 import io.fabric8.kubernetes.client.dsl.base.PatchType;
+import io.fabric8.kubernetes.client.utils.Serialization;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.List;
@@ -152,11 +153,9 @@ record TestPods(KubernetesClient client, String namespace) {
         client.pods()
                 .inNamespace(namespace)
                 .withName(pod)
-                .edit(found -> new PodBuilder(found)
-                        .editMetadata()
-                        .addToAnnotations(name, value)
-                        .endMetadata()
-                        .build());
+                .patch(
+                        PatchContext.of(PatchType.JSON_MERGE),
+                        Serialization.asJson(Map.of("metadata", Map.of("annotations", Map.of(name, value)))));
     }
 
     String annotation(String pod, String name) {
