@@ -65,7 +65,13 @@ class SidecarReportsTest {
 
         await().atMost(AWAIT_TIMEOUT)
                 .untilAsserted(
-                        () -> assertThat(pods.annotation("holder", NUDGE)).startsWith("100 3 "));
+                        () -> assertThat(pods.annotation("holder", NUDGE)).startsWith("1/100 3 "));
+
+        // A changed setting has its own attempts.
+        namespace.createLock(LOCK, "{leaseDuration: 4s}");
+        await().atMost(AWAIT_TIMEOUT)
+                .untilAsserted(
+                        () -> assertThat(pods.annotation("holder", NUDGE)).startsWith("2/100 3 "));
         String last = pods.annotation("holder", NUDGE);
 
         // Neither a request for another term, nor one whose hand-over has begun, needs a reminder.

@@ -87,6 +87,10 @@ class SuspensionTest {
             assertThat(suspended("web").getMessage()).contains("pod web-1");
             assertThat(team.asTeam.configuration("web")).containsIgnoringWhitespaces("\"suspend\": true");
             assertThat(pods.annotation("web-2", "nudge.holdfast.dev/web")).startsWith("2 ");
+            await().atMost(AWAIT_TIMEOUT)
+                    .until(
+                            () -> pods.annotation("web-1", "nudge.holdfast.dev/web"),
+                            it -> it.startsWith("2/" + first.fencingToken() + ' '));
 
             pods.report("web-1", "web", "Suspended", "the lock is suspended");
             assertThat(first.release("holdfast-suspend", Departure.IN_ORDER).get())

@@ -22,8 +22,8 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
+import java.util.function.Function;
 import java.util.function.Predicate;
-import java.util.function.ToLongFunction;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
@@ -53,10 +53,10 @@ record VolumeRefresher(PodPatches patches, Clock wallClock) {
     private static final int MAX_PODS_PER_REFRESH_BATCH = 20;
 
     /**
-     * The format of the annotation: the lock's generation or the token of a hand-over request, the number of the
-     * attempt, and its time in epoch seconds.
+     * The format of the annotation: a word that identifies the change, the number of the attempt, and its time in epoch
+     * seconds. Each change has its own attempts.
      */
-    private static final Pattern ANNOTATION_FORMAT = Pattern.compile("(\\d{1,18}) (\\d) (\\d{1,12})");
+    private static final Pattern ANNOTATION_FORMAT = Pattern.compile("(\\S+) (\\d) (\\d{1,12})");
 
     /**
      * Triggers a refresh in the pods that have not yet seen the lock's settings, a pause, a resume or a hand-over
@@ -69,15 +69,15 @@ record VolumeRefresher(PodPatches patches, Clock wallClock) {
         // Refresh attempts are counted per metadata.generation of the lock, which a pause or resume changes. A pause in
         // another cluster does not change the generation, so its attempts are counted under 0.
         long generation = isPausedElsewhere ? 0 : lock.getMetadata().getGeneration();
-        if (isPaused) {
-            return triggerRefresh(lock, pods, pods::isCampaigning, _ -> generation);
-        }
+        Predicate<Pod> isBehind = isPaused ? pods::isCampaigning : pods::isSuspended;
         return triggerRefresh(
                 lock,
                 pods,
-                pod -> pods.isSuspended(pod)
-                        || tokenOfUnansweredRequest(pods, pod).isPresent(),
-                pod -> tokenOfUnansweredRequest(pods, pod).orElse(generation));
+                isBehind.or(pod -> tokenOfUnansweredRequest(pods, pod).isPresent()),
+                pod -> generation
+                        + tokenOfUnansweredRequest(pods, pod)
+                                .map(token -> "/" + token)
+                                .orElse(""));
     }
 
     /** The token of the pod's term, if the pod is asked to hand over, and does not report that it has begun. */
@@ -106,11 +106,12 @@ record VolumeRefresher(PodPatches patches, Clock wallClock) {
                                                         lock.getSpec().shards(), 0),
                                                 pods.lockName(),
                                                 pod)));
-        return triggerRefresh(lock, pods, isBehind, _ -> lock.getMetadata().getGeneration() * 10 + step);
+        return triggerRefresh(
+                lock, pods, isBehind, _ -> Long.toString(lock.getMetadata().getGeneration() * 10 + step));
     }
 
     private Optional<Duration> triggerRefresh(
-            DistributedLock lock, LockHolders pods, Predicate<Pod> isBehind, ToLongFunction<Pod> generation) {
+            DistributedLock lock, LockHolders pods, Predicate<Pod> isBehind, Function<Pod, String> change) {
         Set<String> withEarlierSettings = SettingsAppliedCondition.podsWithEarlierSettings(lock, pods).stream()
                 .map(Routing::podName)
                 .collect(toSet());
@@ -122,7 +123,7 @@ record VolumeRefresher(PodPatches patches, Clock wallClock) {
                 .toList();
         boolean isAnyLeft = false;
         for (Pod pod : behind) {
-            isAnyLeft |= triggerRefresh(pod, PodContract.nudgeAnnotation(pods.lockName()), generation.applyAsLong(pod));
+            isAnyLeft |= triggerRefresh(pod, PodContract.nudgeAnnotation(pods.lockName()), change.apply(pod));
         }
         return isAnyLeft ? Optional.of(RETRY_DELAY) : Optional.empty();
     }
@@ -141,15 +142,15 @@ record VolumeRefresher(PodPatches patches, Clock wallClock) {
     }
 
     /** Updates the pod's annotation if an attempt is due. Returns whether any attempts remain. */
-    private boolean triggerRefresh(Pod pod, String annotation, long generation) {
+    private boolean triggerRefresh(Pod pod, String annotation, String change) {
         Matcher last =
                 ANNOTATION_FORMAT.matcher(pod.getMetadata().getAnnotations().getOrDefault(annotation, ""));
-        int tries = last.matches() && Long.parseLong(last.group(1)) == generation ? Integer.parseInt(last.group(2)) : 0;
+        int tries = last.matches() && last.group(1).equals(change) ? Integer.parseInt(last.group(2)) : 0;
         long now = wallClock.instant().getEpochSecond();
         if (tries == 0
                 || (tries < MAX_ATTEMPTS && Math.abs(now - Long.parseLong(last.group(3))) >= RETRY_DELAY.toSeconds())) {
             tries++;
-            patches.annotate(pod, annotation, generation + " " + tries + ' ' + now);
+            patches.annotate(pod, annotation, change + " " + tries + ' ' + now);
         }
         return tries < MAX_ATTEMPTS;
     }
