@@ -80,16 +80,17 @@ class ExplanationsTest {
                         .endsWith(pending + ": ErrImagePull with the image registry.example/valkey:0: not found"));
 
         String unbound = "0/3 nodes are available: pod has unbound immediate PersistentVolumeClaims.";
-        pod.editStatus(it -> it.edit()
-                .editOrNewStatus()
-                .withPhase("Pending")
-                .addNewCondition()
-                .withType("PodScheduled")
-                .withStatus("False")
-                .withMessage(unbound)
-                .endCondition()
-                .endStatus()
-                .build());
+        pod.unlock()
+                .editStatus(it -> it.edit()
+                        .editOrNewStatus()
+                        .withPhase("Pending")
+                        .addNewCondition()
+                        .withType("PodScheduled")
+                        .withStatus("False")
+                        .withMessage(unbound)
+                        .endCondition()
+                        .endStatus()
+                        .build());
         await().atMost(AWAIT_TIMEOUT)
                 .untilAsserted(() -> assertThat(
                                 namespace.nodeSetCondition("default", "Ready").getMessage())

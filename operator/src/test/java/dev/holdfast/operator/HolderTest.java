@@ -221,6 +221,7 @@ class HolderTest {
                 .services()
                 .inNamespace(namespace.name())
                 .withName("shopdb")
+                .unlock()
                 .edit(own -> new ServiceBuilder(own)
                         .editMetadata()
                         .withLabels(Map.of())

@@ -12,7 +12,6 @@ import dev.holdfast.operator.nodeset.redis.RedisNodeClient;
 import dev.holdfast.redlock.redis.NodeSet.Endpoint;
 import io.fabric8.kubernetes.api.model.Pod;
 import io.fabric8.kubernetes.api.model.PodBuilder;
-import io.fabric8.kubernetes.api.model.PodStatusBuilder;
 import io.fabric8.kubernetes.client.KubernetesClient;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -96,13 +95,16 @@ class IsolatedLeaderTest {
                         .endSpec()
                         .build())
                 .create();
-        pod.setStatus(new PodStatusBuilder()
-                .withPhase("Running")
-                .addNewCondition()
-                .withType("Ready")
-                .withStatus("True")
-                .endCondition()
-                .build());
-        admin.resource(pod).updateStatus();
+        admin.resource(pod)
+                .unlock()
+                .editStatus(created -> created.edit()
+                        .editStatus()
+                        .withPhase("Running")
+                        .addNewCondition()
+                        .withType("Ready")
+                        .withStatus("True")
+                        .endCondition()
+                        .endStatus()
+                        .build());
     }
 }

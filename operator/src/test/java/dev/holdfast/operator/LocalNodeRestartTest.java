@@ -215,22 +215,19 @@ class LocalNodeRestartTest {
     private void runOutdatedPod() {
         Pod wanted = namespace.outdatedPodOf(NODE);
         wanted.getMetadata().getLabels().put("app.kubernetes.io/managed-by", "holdfast");
-        namespace.client().resource(wanted).create();
-        await().atMost(AWAIT_TIMEOUT)
-                .ignoreExceptions()
-                .untilAsserted(() -> namespace
-                        .client()
-                        .pods()
-                        .inNamespace(namespace.name())
-                        .withName(NODE + "-0")
-                        .editStatus(pod -> new PodBuilder(pod)
-                                .editOrNewStatus()
-                                .addNewCondition()
-                                .withType("ContainersReady")
-                                .withStatus("True")
-                                .endCondition()
-                                .endStatus()
-                                .build()));
+        Pod created = namespace.client().resource(wanted).create();
+        namespace
+                .client()
+                .resource(created)
+                .unlock()
+                .editStatus(pod -> new PodBuilder(pod)
+                        .editOrNewStatus()
+                        .addNewCondition()
+                        .withType("ContainersReady")
+                        .withStatus("True")
+                        .endCondition()
+                        .endStatus()
+                        .build());
         namespace.makeOutdated(NODE);
     }
 

@@ -137,7 +137,8 @@ class MountedWebhookCertificateTest {
         namespace.createLock("payments", "{}");
         Leaf leaf = mount(authority);
         trust(authority);
-        await().atMost(AWAIT_TIMEOUT)
+        // This includes the start of the operator's JVM.
+        await().atMost(AWAIT_TIMEOUT.multipliedBy(2))
                 .untilAsserted(() -> assertThat(operator.probeSucceeds("/readyz"))
                         .as(operator.log())
                         .isTrue());

@@ -43,7 +43,7 @@ class NodeReplacementTest {
                     .untilAsserted(
                             () -> assertThat(evictions(server, namespace)).isZero());
 
-            server.client().resource(deleted).edit(pod -> {
+            server.client().resource(deleted).unlock().edit(pod -> {
                 pod.getMetadata().setFinalizers(null);
                 return pod;
             });
@@ -77,8 +77,10 @@ class NodeReplacementTest {
             Pod old = server.client()
                     .resource(namespace.outdatedPodOf("holdfast-default-0"))
                     .create();
-            old.getStatus().setPhase("Running"); // A pending pod can always be evicted.
-            server.client().resource(old).updateStatus();
+            server.client().resource(old).unlock().editStatus(pod -> {
+                pod.getStatus().setPhase("Running"); // A pending pod can always be evicted.
+                return pod;
+            });
 
             namespace.makeOutdated("holdfast-default-0");
 

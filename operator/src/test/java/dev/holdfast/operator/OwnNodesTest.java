@@ -430,7 +430,7 @@ class OwnNodesTest {
 
     /** Returns when the operator has seen that its sidecar runs. */
     private void runThePod(TestNamespace team) {
-        thePod(team).editStatus((Pod pod) -> {
+        thePod(team).unlock().editStatus((Pod pod) -> {
             pod.getStatus().setPhase("Running");
             pod.getStatus()
                     .setInitContainerStatuses(List.of(new ContainerStatusBuilder()
@@ -472,6 +472,7 @@ class OwnNodesTest {
                 .v1()
                 .mutatingWebhookConfigurations()
                 .withName("holdfast")
+                .unlock()
                 .edit(configuration -> {
                     configuration.getWebhooks().forEach(edit);
                     return configuration;

@@ -87,6 +87,7 @@ class RightsTest {
                 .secrets()
                 .inNamespace(Chart.NAMESPACE)
                 .withName("holdfast-webhook-certificate")
+                .unlock()
                 .edit(secret -> {
                     secret.getData().put("tls.crt", "");
                     return secret;

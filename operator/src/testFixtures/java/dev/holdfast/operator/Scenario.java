@@ -109,6 +109,7 @@ record Scenario(ApiServer server, TestNamespace namespace, ClusterRedis redis) {
                 .secrets()
                 .inNamespace(namespace.name())
                 .withName("holdfast-durable-nodes")
+                .unlock()
                 .edit(secret -> {
                     secret.getData().put("users.acl", "");
                     return secret;

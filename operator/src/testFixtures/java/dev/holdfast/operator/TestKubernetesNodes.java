@@ -80,6 +80,7 @@ record TestKubernetesNodes(TestNamespace namespace) implements AutoCloseable {
                 .podDisruptionBudget()
                 .inNamespace(namespace.name())
                 .withName("holdfast-" + set)
+                .unlock()
                 .editStatus(budget -> {
                     budget.setStatus(new PodDisruptionBudgetStatusBuilder()
                             .withDisruptionsAllowed(allowed)

@@ -191,7 +191,7 @@ record TestNamespace(KubernetesClient client, String name) {
 
     /** Its pod is starting. */
     void makeUnready(String node) {
-        client.apps().statefulSets().inNamespace(name).withName(node).editStatus(set -> {
+        client.apps().statefulSets().inNamespace(name).withName(node).unlock().editStatus(set -> {
             set.getStatus().setReadyReplicas(0);
             set.getStatus().setAvailableReplicas(0);
             return set;
@@ -217,7 +217,7 @@ record TestNamespace(KubernetesClient client, String name) {
     }
 
     private void setStatus(String node, int updated) {
-        client.apps().statefulSets().inNamespace(name).withName(node).editStatus(set -> {
+        client.apps().statefulSets().inNamespace(name).withName(node).unlock().editStatus(set -> {
             set.setStatus(new StatefulSetStatusBuilder()
                     .withReplicas(1)
                     .withReadyReplicas(1)

@@ -8,6 +8,7 @@ import io.fabric8.kubernetes.api.model.HasMetadata;
 import io.fabric8.kubernetes.api.model.Pod;
 import io.fabric8.kubernetes.api.model.PodBuilder;
 import io.fabric8.kubernetes.api.model.PodCondition;
+import io.fabric8.kubernetes.api.model.PodStatus;
 import io.fabric8.kubernetes.api.model.PodStatusBuilder;
 import io.fabric8.kubernetes.client.KubernetesClient;
 import io.fabric8.kubernetes.client.dsl.base.PatchContext;
@@ -59,7 +60,7 @@ record TestPods(KubernetesClient client, String namespace) {
                 .endSpec()
                 .build();
         Pod created = client.resource(pod).create();
-        created.setStatus(new PodStatusBuilder()
+        PodStatus running = new PodStatusBuilder()
                 .withPhase("Running")
                 .withPodIP(address)
                 .addNewPodIP(address)
@@ -78,8 +79,11 @@ record TestPods(KubernetesClient client, String namespace) {
                                 .endRunning()
                                 .build())
                         .build())
-                .build());
-        client.resource(created).updateStatus();
+                .build();
+        // Without unlock(), an edit fails with a conflict if the operator has patched the pod since it was read.
+        client.resource(created)
+                .unlock()
+                .editStatus(it -> it.edit().withStatus(running).build());
     }
 
     /** Like {@link #create(String, String, String)}, with the lock's readiness gate. */
@@ -103,6 +107,7 @@ record TestPods(KubernetesClient client, String namespace) {
         client.pods()
                 .inNamespace(namespace)
                 .withName(name)
+                .unlock()
                 .edit(pod -> new PodBuilder(pod)
                         .editMetadata()
                         .addToLabels(labels)

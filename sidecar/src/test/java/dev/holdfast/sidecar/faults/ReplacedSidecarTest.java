@@ -106,7 +106,7 @@ class ReplacedSidecarTest {
     }
 
     private void patchImage() {
-        pod.resource().edit(now -> {
+        pod.resource().unlock().edit(now -> {
             now.getSpec().getInitContainers().getFirst().setImage("sidecar:next");
             return now;
         });

@@ -169,6 +169,7 @@ public final class TestPod {
     /** Makes the pod's container look as if it crashes again and again. */
     public void reportCrashLoop() {
         resource()
+                .unlock()
                 .editStatus(as -> new PodBuilder(as)
                         .editStatus()
                         .addNewContainerStatus()
@@ -188,6 +189,7 @@ public final class TestPod {
     /** Makes the pod's container look as if it has done its work. */
     public void reportCompleted() {
         resource()
+                .unlock()
                 .editStatus(as -> new PodBuilder(as)
                         .editStatus()
                         .addNewContainerStatus()
