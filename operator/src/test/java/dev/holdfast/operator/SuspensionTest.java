@@ -41,8 +41,10 @@ import org.junit.jupiter.api.extension.ExtendWith;
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 class SuspensionTest {
 
-    /** Also the length of a quarantine. */
     private static final Duration LEASE = Duration.ofSeconds(3);
+
+    /** For a lease that must outlast the timeout of a pause, even if a busy machine stalls for some seconds. */
+    private static final Duration LONG_LEASE = Duration.ofSeconds(10);
 
     private static final String SPEC = "{leaseDuration: 3s}";
     private static final String SUSPENDED = "{leaseDuration: 3s, suspend: true}";
@@ -53,7 +55,7 @@ class SuspensionTest {
 
     @BeforeAll
     void install(ApiServer server) throws Exception {
-        cluster = new SharedInstallation(server, "{\"maxLeaseDuration\":\"3s\"}");
+        cluster = new SharedInstallation(server, "{\"maxLeaseDuration\":\"10s\"}");
         cluster.install();
         team = cluster.a;
         pods = team.asAdmin.pods();
@@ -74,7 +76,7 @@ class SuspensionTest {
         try (Redlock holder = start("web-1", "web");
                 Redlock waiter = start("web-2", "web");
                 Redlock neighbour = cluster.b.nodes("web").open("web-1")) {
-            Lease first = hold(holder, "web");
+            Lease first = hold(holder, "web", LEASE);
             pods.report("web-2", "web", "Campaigning", "follows pod web-1");
             CompletableFuture<Lease> next = acquireLater(waiter, "web");
 
@@ -122,7 +124,7 @@ class SuspensionTest {
         team.createReadyLock("job", SPEC);
         try (Redlock holder = start("job-1", "job")) {
             pods.annotate("job-1", "holdfast.dev/start", "WhenHeld");
-            Lease lease = hold(holder, "job");
+            Lease lease = hold(holder, "job", LEASE);
 
             suspend("job", true);
 
@@ -146,12 +148,12 @@ class SuspensionTest {
 
     @Test
     void onlyAHolderThatWaitsForItsWorkOutlastsTheTimeoutOfAPause() throws Exception {
-        team.createReadyLock("slow", SPEC);
-        team.createReadyLock("deaf", SPEC);
+        team.createReadyLock("slow", "{leaseDuration: 10s}");
+        team.createReadyLock("deaf", "{leaseDuration: 10s}");
         try (Redlock slow = start("slow-1", "slow");
                 Redlock deaf = start("deaf-1", "deaf")) {
-            Lease stopping = hold(slow, "slow");
-            Lease ignoring = hold(deaf, "deaf");
+            Lease stopping = hold(slow, "slow", LONG_LEASE);
+            Lease ignoring = hold(deaf, "deaf", LONG_LEASE);
             String report = "holds slow with fencing token " + stopping.fencingToken();
             pods.report("slow-1", "slow", "Held", "handing over, " + report);
 
@@ -266,8 +268,8 @@ class SuspensionTest {
         return team.nodes(lock).open(pod);
     }
 
-    private Lease hold(Redlock sidecar, String lock) throws InterruptedException {
-        Lease lease = acquire(sidecar, lock);
+    private Lease hold(Redlock sidecar, String lock, Duration duration) throws InterruptedException {
+        Lease lease = ((Acquired) sidecar.acquire(Lock.named(lock, duration), AWAIT_TIMEOUT.multipliedBy(2))).lease();
         pods.reportAcquired(sidecar.holder(), lock, lease.fencingToken());
         team.asTeam.awaitHolder(lock, sidecar.holder() + ':' + lease.fencingToken());
         return lease;

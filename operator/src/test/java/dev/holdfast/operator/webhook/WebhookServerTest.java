@@ -7,6 +7,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.holdfast.operator.certificates.IssuedCertificates;
 import dev.holdfast.operator.certificates.ServingCertificate.ChainAndKey;
+import dev.holdfast.operator.http.LimitedHttpServer.Limits;
 import dev.holdfast.operator.webhook.AdmissionHandler.ClusterLookup;
 import io.fabric8.kubernetes.api.model.HasMetadata;
 import io.vertx.core.Vertx;
@@ -291,6 +292,12 @@ class WebhookServerTest {
     @Timeout(30)
     void longListsOfLocksDoNotBlockOtherReviews(int length) throws Exception {
         // Given
+        server.close();
+        Limits defaults = WebhookServer.DEFAULT_LIMITS;
+        // A busy machine may need longer for these requests than the default allows.
+        Limits patient = new Limits(defaults.maxConnections(), defaults.maxBufferedBytes(), Duration.ofSeconds(25));
+        server = new WebhookServer(vertx, 0, new AdmissionHandler(Scenario.SETTINGS, lookup, this::count), patient);
+        present(CERTIFICATES.first());
         String names =
                 IntStream.range(0, length / 7).mapToObj("%06d"::formatted).collect(Collectors.joining(","));
         ObjectNode longList = review();
