@@ -160,6 +160,14 @@ class StaleClaimsTest {
 
         assertThat(shop.lockCondition("lone", "Degraded").getReason()).isEqualTo("HolderNotRenewing");
         assertThat(shop.endpoints("lone")).containsExactly("10.1.1.9");
+
+        cluster.stopOperator();
+        cluster.startOperator();
+        run("lone-2", "lone", "10.1.1.10");
+        await().atMost(AWAIT_TIMEOUT)
+                .until(() -> shop.status("lone").orElseThrow().candidates() == 2);
+
+        assertThat(shop.status("lone").orElseThrow().degradedPods()).containsExactly("lone-1");
         pods.reportCampaigning("lone-1", "lone");
         await().atMost(AWAIT_TIMEOUT)
                 .until(() -> shop.status("lone").orElseThrow().degradedPods() == null);

@@ -90,6 +90,9 @@ final class ClaimTracker {
     /** What the reads of Redis have last shown of each lease that a pod reports. */
     private final Map<ReportedClaim, Renewal> renewalsByClaim = new HashMap<>();
 
+    /** The holders that the operator's previous leader found stalled. The first read of Redis empties this set. */
+    private final Set<String> inheritedStalledHolders;
+
     /**
      * The last renewal of a reported lease.
      *
@@ -138,9 +141,17 @@ final class ClaimTracker {
      * @param routedHolders the subset of {@code unreportedHolders} that currently gets the lock's traffic. These pods
      *     count as having just renewed their leases, so they keep the traffic until this replica has had time to see a
      *     real renewal on Redis
+     * @param stalledHolders the pods that, according to the lock's status, have stopped renewing. They count as stalled
+     *     until this replica has seen a renewal
      */
-    ClaimTracker(NodeSetInUse nodeSet, Set<String> unreportedHolders, Set<String> routedHolders, long now) {
+    ClaimTracker(
+            NodeSetInUse nodeSet,
+            Set<String> unreportedHolders,
+            Set<String> routedHolders,
+            Set<String> stalledHolders,
+            long now) {
         this.nodeSet = nodeSet;
+        this.inheritedStalledHolders = new HashSet<>(stalledHolders);
         this.unreportedHolders.addAll(unreportedHolders);
         routedHolders.forEach(pod -> lastUnreportedRenewalNanosByPod.put(pod, now));
     }
@@ -186,9 +197,11 @@ final class ClaimTracker {
     }
 
     private Set<String> stalledHolders() {
-        return renewalsByClaim.entrySet().stream()
-                .filter(entry -> entry.getValue().isStalled)
-                .map(entry -> entry.getKey().pod)
+        return Stream.concat(
+                        inheritedStalledHolders.stream(),
+                        renewalsByClaim.entrySet().stream()
+                                .filter(entry -> entry.getValue().isStalled)
+                                .map(entry -> entry.getKey().pod))
                 .collect(toUnmodifiableSet());
     }
 
@@ -313,9 +326,13 @@ final class ClaimTracker {
             renewalsByClaim.put(
                     claim,
                     last == null || (shown.isPresent() && !shown.equals(last.sequenceNumber))
-                            ? new Renewal(shown, now, false)
-                            : new Renewal(last.sequenceNumber, last.seenAtNanos, began - last.seenAtNanos >= limit));
+                            ? new Renewal(shown, now, inheritedStalledHolders.contains(claim.pod))
+                            : new Renewal(
+                                    last.sequenceNumber,
+                                    last.seenAtNanos,
+                                    last.isStalled || began - last.seenAtNanos >= limit));
         }
+        inheritedStalledHolders.clear();
         return !before.equals(stalledHolders());
     }
 

@@ -107,6 +107,7 @@ final class ClaimVerifier extends SimpleInboundEventSource<DistributedLock> {
                     nodeSetInUse.get(),
                     DegradedCondition.podsThatStatusListsAsNotReporting(lock),
                     rest.renewingUnreportedHolders(),
+                    DegradedCondition.podsThatStatusListsAsNotRenewing(lock),
                     nanoClock.getAsLong());
         }
         LockHolders checked =

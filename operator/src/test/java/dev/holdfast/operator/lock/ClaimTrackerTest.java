@@ -247,7 +247,7 @@ class ClaimTrackerTest {
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
     void newLeaderKeepsARouteForALeaseUnlessItSeesARenewal(boolean isRenewed) {
-        watch = new ClaimTracker(watch.nodeSet, Set.of("b"), Set.of("b"), now);
+        watch = new ClaimTracker(watch.nodeSet, Set.of("b"), Set.of("b"), Set.of(), now);
         report("b", "Campaigning", "follows pod a");
         holder = "b";
         renews = isRenewed;
@@ -256,8 +256,22 @@ class ClaimTrackerTest {
         assertThat(pass(TICK).renewingUnreportedHolders().contains("b")).isEqualTo(isRenewed);
     }
 
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void newLeaderKeepsAHolderStalledUnlessItSeesARenewal(boolean isRenewed) {
+        watch = new ClaimTracker(watch.nodeSet, Set.of(), Set.of(), Set.of("a"), now);
+        holder = "a";
+        hold("a", 1, 0);
+        renews = isRenewed;
+
+        assertThat(compare().stalledHolders()).containsExactly("a");
+        assertThat(pass(TICK).stalledHolders()).containsExactly("a");
+        assertThat(pass(lease).stalledHolders().contains("a")).isEqualTo(!isRenewed);
+    }
+
     private static ClaimTracker watch(Optional<String> cluster, Set<String> silent) {
-        return new ClaimTracker(new NodeSetInUse(new ResourceID("nodes", "shop"), "uid", cluster), silent, Set.of(), 0);
+        return new ClaimTracker(
+                new NodeSetInUse(new ResourceID("nodes", "shop"), "uid", cluster), silent, Set.of(), Set.of(), 0);
     }
 
     /** Like the operator, it compares again only when the watch says that something has changed. */

@@ -161,6 +161,7 @@ final class SimulatedReconciler {
                     NODES,
                     DegradedCondition.podsThatStatusListsAsNotReporting(lock),
                     rest.renewingUnreportedHolders(),
+                    DegradedCondition.podsThatStatusListsAsNotRenewing(lock),
                     world.time().nanos());
         }
         LockHolders checked = claims.storeReportsAndDropStaleClaims(

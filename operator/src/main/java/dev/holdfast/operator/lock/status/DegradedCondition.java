@@ -45,6 +45,7 @@ import java.util.stream.Stream;
  */
 public record DegradedCondition(String reason, String message, List<String> affectedPods) {
     private static final String REASON_POD_NOT_REPORTING = "PodNotReporting";
+    private static final String REASON_HOLDER_NOT_RENEWING = "HolderNotRenewing";
 
     private static final Set<String> CONTAINER_STARTING_REASONS = Set.of("ContainerCreating", "PodInitializing");
 
@@ -81,7 +82,7 @@ public record DegradedCondition(String reason, String message, List<String> affe
                 .findFirst()
                 .map(
                         pod -> forProblemOfHolder(
-                                "HolderNotRenewing",
+                                REASON_HOLDER_NOT_RENEWING,
                                 pod,
                                 "Redis shows no renewal of its lease, and no other pod takes over; its sidecar may be frozen or cut off, so delete the pod"));
     }
@@ -185,10 +186,17 @@ public record DegradedCondition(String reason, String message, List<String> affe
 
     /** The pods that the lock's status names with the reason {@code PodNotReporting}. */
     public static Set<String> podsThatStatusListsAsNotReporting(DistributedLock lock) {
+        return podsThatStatusLists(lock, REASON_POD_NOT_REPORTING);
+    }
+
+    /** The pods that the lock's status names with the reason {@code HolderNotRenewing}. */
+    public static Set<String> podsThatStatusListsAsNotRenewing(DistributedLock lock) {
+        return podsThatStatusLists(lock, REASON_HOLDER_NOT_RENEWING);
+    }
+
+    private static Set<String> podsThatStatusLists(DistributedLock lock, String reason) {
         DistributedLockStatus status = lock.getStatus();
-        return status != null
-                        && status.degradedPods() != null
-                        && statusHasAnyReason(lock, Set.of(REASON_POD_NOT_REPORTING))
+        return status != null && status.degradedPods() != null && statusHasAnyReason(lock, Set.of(reason))
                 ? Set.copyOf(status.degradedPods())
                 : Set.of();
     }
