@@ -40,6 +40,7 @@ record OperatorScaleBenchmark(Contestants allContestants, Path home) implements 
         return new Section(
                 "The operator with many locks",
                 "Each namespace has 20 locks on the cluster's Redis, and each lock has two pods. The API server and Redis are real, and the pods are only objects."
+                        + " They never renew, so each lock is already `Degraded` when the operator starts."
                         + " The operator has the options of its image, and 128 MiB of heap for each 1,000 locks. Its start lasts until it has reconciled every lock."
                         + " The heap is measured after a collection. The delay runs from a pod's condition to the lock's status, for 300 changes in turn.",
                 columns,

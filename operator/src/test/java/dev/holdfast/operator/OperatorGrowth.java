@@ -49,8 +49,7 @@ class OperatorGrowth {
             for (int locks : List.of(LOCKS / 10, LOCKS)) {
                 cluster.createWithStandbys(created, locks);
                 try (OperatorProcess operator = start(server, "cold", locks)) {
-
-                    awaitWhileAlive(operator, () -> watch.ready() == locks);
+                    awaitWhileAlive(operator, () -> watch.ready() == locks && watch.degraded() == locks);
                 }
                 created = locks;
                 lines.add(restart(server, cluster, watch, locks));

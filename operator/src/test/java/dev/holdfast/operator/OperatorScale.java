@@ -69,6 +69,7 @@ class OperatorScale {
                 await().atMost(TIMEOUT)
                         .until(() -> IntStream.range(0, ScaledCluster.LOCKS)
                                 .allMatch(number -> watch.hasSeen(key(cluster.lock(number)) + "#1")));
+                await().atMost(TIMEOUT).until(() -> watch.degraded() == ScaledCluster.LOCKS);
                 steady(server, operator, "steady");
             }
             try (OperatorProcess operator =
@@ -77,6 +78,7 @@ class OperatorScale {
                 one("one pod's condition to the lock's status", cluster, watch, this::hold);
                 one("one lock's spec to its Secret", cluster, watch, this::lease);
                 burst(cluster, watch);
+                await().atMost(TIMEOUT).until(() -> watch.degraded() == ScaledCluster.LOCKS);
                 steady(server, operator, "steady, at the end");
             }
             silentNodes(server, cluster, watch);

@@ -19,6 +19,7 @@ final class StatusWatch implements AutoCloseable {
 
     private final Map<String, Long> firstSeenAt = new ConcurrentHashMap<>();
     private final Map<String, Boolean> ready = new ConcurrentHashMap<>();
+    private final Map<String, Boolean> degraded = new ConcurrentHashMap<>();
     private final SharedIndexInformer<DistributedLock> locks;
     private final SharedIndexInformer<Secret> configurations;
 
@@ -55,6 +56,7 @@ final class StatusWatch implements AutoCloseable {
             firstSeenAt.putIfAbsent(key + '#' + lock.getStatus().holder().fencingToken(), now);
         }
         ready.put(key, lock.getStatus().conditions().stream().anyMatch(StatusWatch::isReady));
+        degraded.put(key, lock.getStatus().degradedPods() != null);
     }
 
     private static boolean isReady(Condition condition) {
@@ -73,6 +75,14 @@ final class StatusWatch implements AutoCloseable {
 
     long ready() {
         return ready.values().stream().filter(it -> it).count();
+    }
+
+    /**
+     * The number of locks whose status names a degraded pod. The pods of a {@link ScaledCluster} never renew, so the
+     * operator has more to write until this includes all of their locks.
+     */
+    long degraded() {
+        return degraded.values().stream().filter(it -> it).count();
     }
 
     boolean hasSeen(String key) {
